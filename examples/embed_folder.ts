@@ -1,5 +1,5 @@
 // Embeds each paragraph of a folder's Markdown and text files. Run it, edit a file, and run it
-// again: the program sends everything, and the proxy passes only new paragraphs to the model.
+// again: the program sends everything, and the proxy passes on little more than new paragraphs.
 import { globSync } from "node:fs";
 import { connectRedis, embeddingModel, explain, fail, openai } from "./clients.ts";
 

@@ -50,6 +50,7 @@ import {
   recordedHeaders,
   revalidateTime,
   type RowRule,
+  staleTime,
   vectorPercentage,
 } from "./proxy_settings.ts";
 import { formatTtlRules, parseTtlRules, TTL_RULES_MAX, type TtlRule } from "./ttl_rules.ts";
@@ -397,6 +398,13 @@ export const FLAGS = {
     absent: null,
     byDefault: "1m, or 0 with --proxy-ttl",
     help: "age from which an entry hits only while checks confirm its model; 0 checks none",
+  },
+  "proxy-stale-if-error": {
+    ...staleTime,
+    field: "proxyStaleIfErrorMs",
+    group: "Model proxy",
+    fallback: "0",
+    help: "how long after the end of its lease an entry is served if the model fails",
   },
   "proxy-audit-share": {
     ...vectorPercentage,

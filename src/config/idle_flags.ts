@@ -11,7 +11,7 @@ const PROVIDED_IN_ADVANCE = /^(?:data-dir|cluster-forward|proxy-password(?:-file
 /** The flags of the proxy's cache, which recordings replace. */
 const OF_PROXY_CACHE = new RegExp(
   "^proxy-(?:ttl|revalidate|vector-tolerance|cache-sampled|bypass-path|model-version|" +
-    "audit-share|learn-versions|ollama|ignore-no-store|hit-usage)$",
+    "audit-share|stale-if-error|learn-versions|ollama|ignore-no-store|hit-usage)$",
 );
 const OF_UPSTREAM_CALLS = /^proxy-(?:connect-timeout|reuse-connections|grace-time)$/;
 

@@ -173,6 +173,7 @@ function time(example: string, longest: string, zero?: string): Shape<number> {
 
 export const proxyTtl = time("12h", "36500d", "no TTL");
 export const revalidateTime = time("12h", "36500d", "no checks");
+export const staleTime = time("1h", "36500d", "never");
 export const drainTime = time("2m", "1d", "no wait");
 export const graceTime = time("30s", "1h", "no wait");
 export const connectTimeout = time("500ms", "1h");

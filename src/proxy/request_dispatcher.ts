@@ -89,9 +89,9 @@ export class RequestDispatcher {
       isProbe,
       needsOwnState: needsOwnState(kind, parsed),
       revalidateMs: retention.revalidateMs(kind, parsed, directives),
-      isRefused: !directives.onlyIfCached && refusedClients.has(target),
+      isRefused: !directives.onlyIfCached && refusedClients.has(target, kind.model),
       wasStored: false,
-      upstream: sentBy(client, target, mayHaveSideEffects(kind.api, kind.bypass)),
+      upstream: sentBy(client, target, mayHaveSideEffects(kind.api, kind.bypass), kind.model),
       version: version instanceof Promise ? await version : version,
       directives,
       charge,
@@ -131,10 +131,11 @@ export class RequestDispatcher {
     report.settle({ kind: "bypass", cause: reason, reason: explained });
     const isUnrepeatable = body !== NO_BYTES &&
       mayHaveSideEffects(routed.endpoints.at(0)?.api, reason);
+    const isClassified = routed.isCached && body instanceof Uint8Array;
     return versions.relay(base, target, body, (presence = client) =>
       passThrough(
         upstream,
-        sentBy(client, target, isUnrepeatable),
+        sentBy(client, target, isUnrepeatable, isClassified ? report.model : undefined),
         body,
         charge,
         presence,

@@ -22,6 +22,7 @@ import { SharedSet } from "./resources/shared_set.ts";
 import { Sweep } from "./resources/sweep.ts";
 import { AuditSchedule } from "./revalidation/audit_schedule.ts";
 import { CheckRecords } from "./revalidation/check_records.ts";
+import { SYSTEM_LEASE_CLOCK } from "./revalidation/lease_clock.ts";
 import { RecentWidths } from "./revalidation/recent_widths.ts";
 import { Renewals } from "./revalidation/renewals.ts";
 import { Retention } from "./revalidation/retention.ts";
@@ -77,6 +78,7 @@ export function createParts(
   const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
   const { config, settings, runId, cluster } = engine.services;
   const sweep = replaced?.sweep ?? new Sweep();
+  const clock = SYSTEM_LEASE_CLOCK;
   const pacer = new RequestPacer(turns);
   const allMetrics = engine.services.metrics;
   const shared = allMetrics.memory.proxy;
@@ -152,14 +154,17 @@ export function createParts(
     unsplitEndpoints: new Set(),
     provenPaths: new ProvenPaths(shared.proven),
     storedKeys: new SharedSet(shared.stored),
+    clock,
     retention: new Retention(config),
     records: new CheckRecords(store),
     gates: new Float64Array(shared.gates),
-    renewals: new Renewals(store, sweep),
+    renewals: new Renewals(store, sweep, clock),
+    countedEntries: new SharedSet(shared.counted),
     audits: new AuditSchedule(
       config.proxyAuditPercent / 100,
       new SharedSet(shared.audits),
       replaced?.random ?? Math.random,
+      clock,
     ),
     widths: new RecentWidths(shared.widths),
     ignoresNoStore: config.proxyIgnoresNoStore,

@@ -76,7 +76,7 @@ const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 const PROXY_AWAITED_BYTES = 1024 * 4;
 /** Each of the proxy's sets has far more slots than recent members, so that few are displaced. */
 const PROXY_SET_BYTES = 65_536 * 4;
-/** Enough for about 15,000 pairs of a client and a model that are in use at once. */
+/** Enough for about 11,000 pairs of a client and a model that are in use at once. */
 const PROXY_GATES_BYTES = 2 * 2 ** 20;
 /** Enough for about 1,000 model servers. */
 const VERSION_WORDS_BYTES = 3072 * 8;
@@ -111,6 +111,7 @@ export interface MetricsMemory {
       | "proven"
       | "audits"
       | "refused"
+      | "counted"
       | "gates"
       | "widths"
       | "serving",
@@ -151,6 +152,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
       audits: new SharedArrayBuffer(PROXY_SET_BYTES),
       refused: new SharedArrayBuffer(PROXY_SET_BYTES),
+      counted: new SharedArrayBuffer(PROXY_SET_BYTES),
       gates: new SharedArrayBuffer(PROXY_GATES_BYTES),
       widths: new SharedArrayBuffer(PROXY_SET_BYTES),
       serving: new SharedArrayBuffer(PROXY_SET_BYTES),

@@ -25,7 +25,7 @@ const BYPASSES: Readonly<Record<BypassReason, Texts>> = {
   size: ["# requests were too large to cache", LIMITS],
   memory: ["# requests found the proxy's buffers full", LIMITS],
   store: ["# requests could not use the store", CHECK_STORE],
-  revoked: ["# requests had credentials that the upstream had last answered with 401", "none needed; their entries hit again once the upstream accepts them"],
+  revoked: ["# requests had credentials that the upstream had last answered with 401 or 403", "none needed; their entries hit again once the upstream accepts them"],
   answer: ["# partly cached batches got no output for some input or shared calls had an answer for one client only", "check the model server's answer"],
 };
 

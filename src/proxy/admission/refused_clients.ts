@@ -1,5 +1,5 @@
-// The credentials that an upstream has refused with 401, and has not accepted since. Their requests get
-// no hits, on any of the node's workers.
+// The credentials that an upstream has refused, and has not accepted since. Their requests get no hits,
+// on any of the node's workers. A 401 counts for all models, and a 403 for the one that was asked for.
 import { remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import type { CacheKeys } from "../keys/cache_key.ts";
@@ -8,9 +8,11 @@ import type { Header } from "../messages/proxy_headers.ts";
 import { runsModel } from "../outcomes/request_purpose.ts";
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "../upstream/upstream.ts";
+import { checksumOf } from "../versions/named_version.ts";
 import { mayIdentify } from "../versions/scopes.ts";
 
 const UNAUTHORIZED = 401;
+const FORBIDDEN = 403;
 /** Google's APIs take their key in the query. */
 const QUERY_KEY = /[?&](?:api[-_]?)?key=[^&]*/i;
 
@@ -21,17 +23,22 @@ export class RefusedClients implements Upstream {
   /** A client that is displaced from the set loses its hits when its leases lapse. */
   constructor(readonly upstream: Upstream, readonly keys: CacheKeys, readonly refused: SharedSet) {}
 
-  has(request: UpstreamRequest): boolean {
-    return this.refused.has(this.#nameOf(request));
+  has(request: UpstreamRequest, model: string | undefined): boolean {
+    const name = this.#nameOf(request);
+    return this.refused.has(name) ||
+      model !== undefined && this.refused.has(name, checksumOf(model));
   }
 
   send(request: UpstreamRequest, body: Bytes | BodySource, sink: AnswerSink): Exchange {
+    const { method, url, model } = request;
     // A health check succeeds with any key, and so may a call that was sent before the refusal.
-    const mayRestore = this.has(request) && runsModel(request.method, request.url.split("?", 1)[0]);
+    const mayRestore = this.has(request, model) && runsModel(method, url.split("?", 1)[0]);
     return this.upstream.send(request, body, {
       onHead: (head) => {
         if (head.status === UNAUTHORIZED) this.refused.add(this.#nameOf(request));
-        else if (mayRestore && head.status < 300) this.refused.delete(this.#nameOf(request));
+        else if (head.status === FORBIDDEN && model !== undefined) {
+          this.refused.add(this.#nameOf(request), checksumOf(model));
+        } else if (mayRestore && head.status < 300) this.#restore(request);
         sink.onHead(head);
       },
       onData: (piece) => sink.onData(piece),
@@ -42,6 +49,12 @@ export class RefusedClients implements Upstream {
 
   isAwaited(url: string): boolean {
     return this.upstream.isAwaited(url);
+  }
+
+  #restore(request: UpstreamRequest): void {
+    const name = this.#nameOf(request);
+    this.refused.delete(name);
+    if (request.model !== undefined) this.refused.delete(name, checksumOf(request.model));
   }
 
   #nameOf({ url, headers }: UpstreamRequest): string {

@@ -15,12 +15,12 @@ import type { Forwarded } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { acceptsOldAnswer, isLive, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { gateOf } from "../revalidation/subjects.ts";
+import { isOutage, withStaleHint } from "../revalidation/stale_if_error.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_lookup.ts";
+import { cancelCheck } from "./answer_review.ts";
 import { callOf, type CallRequest } from "./call_request.ts";
 import type { CallRouter } from "./call_router.ts";
-import { followCheck } from "./checking_call.ts";
 import { type Following, hasOwnCall, type Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
 import type { CallHead } from "./shared_answer.ts";
@@ -80,7 +80,7 @@ export class AnswerCache {
     const fetchesUrl = call.isAboutUrl && !acceptsOldAnswer(request.directives);
     const reason = fetchesUrl ? "url" : this.#parts.budget.isSpent ? "memory" : null;
     // Nobody should wait for a check that does not take place.
-    if (call.checked && (reason || request.client.hasLeft)) gateOf(this.#parts, request).cancel();
+    if (reason !== null || request.client.hasLeft) cancelCheck(this.#parts, call);
     if (reason !== null) return { kind: "bypass", reason };
     if (request.client.hasLeft) throw ProxyError.departed();
     const following = this.#router.follow(call, request.body);
@@ -88,14 +88,15 @@ export class AnswerCache {
     void following.joined.then((joined) => {
       if (hasOwnCall(joined)) request.report.noteCall();
     }, this.#parts.logError);
-    if (
-      miss.kind === "due" && miss.due.isOptional &&
-      !await followCheck(this.#parts, request, following)
-    ) {
-      return { kind: "answer", answer: await this.#respondWithHit(request, miss.found) };
-    }
     const joined = await whilePresent(following.joined, following, request.client);
     if (joined.kind === "head") {
+      if (miss.kind === "due" && isOutage(joined.head.status)) {
+        const answer = await this.#replaceError(request, call.key, miss, joined);
+        if (answer !== null) {
+          following.close();
+          return { kind: "answer", answer };
+        }
+      }
       const id = request.content?.requestId;
       const isPrivate = joined.head.storing === "shape" || joined.head.storing === "vary" ||
         id !== undefined && QUOTING_STATUSES.includes(joined.head.status);
@@ -119,16 +120,40 @@ export class AnswerCache {
     return joined.ending === "found" ? null : STORE_FAILED;
   }
 
+  /** Returns the entry that stands in for a check's error, or that error with a hint, or null. */
+  async #replaceError(
+    request: CacheableRequest,
+    key: string,
+    miss: Extract<Miss, { kind: "due" }>,
+    joined: JoinedCall,
+  ): Promise<ProxyAnswer | null> {
+    const { error } = joined.head;
+    if (miss.allowsStale === null) return null;
+    if (await miss.allowsStale()) {
+      return await this.#respondWithHit(request, { ...miss.found, isStale: true });
+    }
+    if (error === undefined) return null;
+    request.report.settle(this.#outcomeOf(request, key, miss, joined));
+    return withStaleHint(error).answer;
+  }
+
   #respondWithHit(
     { api, report, model, content, charge }: CacheableRequest,
-    { key, entry, isSpent }: FoundEntry,
+    { key, entry, isSpent, isStale }: FoundEntry,
   ): ProxyAnswer | Promise<ProxyAnswer> {
     const { statistics, pacer, zeroesHitUsage } = this.#parts;
     const { description } = entry;
     const id = content?.requestId;
     const savedCount = isSpent ? 0 : 1;
     this.#sent.offer(key, entry, charge);
-    report.settle({ kind: "hit", key, ageS: ageS(description), inputCount: 1, savedCount });
+    report.settle({
+      kind: "hit",
+      key,
+      ageS: ageS(description),
+      inputCount: 1,
+      savedCount,
+      isStale,
+    });
     if (!isSpent) statistics.saved(model, costOf(api, key, entry));
     if (!zeroesHitUsage) return hitAnswer(description.headers, [entry.body], id);
     return pacer.run(withZeroUsage(api, entry, charge)).then(({ headers, body }) =>
@@ -145,7 +170,7 @@ export class AnswerCache {
       cause: isAskedFor ? "request" : "miss",
       isCollapsed,
       storing,
-      error,
+      error: error?.kind,
       key,
       reason: isCollapsed ? undefined : this.#reasonFor(request, miss, isForeign),
       inputCount: 1,

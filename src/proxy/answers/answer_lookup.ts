@@ -8,8 +8,7 @@ import { judgeEntry } from "../policy/hit_policy.ts";
 import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
-import { reviewAnswer } from "./answer_review.ts";
-import type { DueEntry } from "./call_request.ts";
+import { type DueReview, reviewAnswer } from "./answer_review.ts";
 import type { SentBodies } from "./sent_bodies.ts";
 
 export type Lookup =
@@ -23,6 +22,8 @@ export interface FoundEntry {
   readonly entry: Entry<AnswerDescription>;
   /** Whether a comparison has taken the call that it would save. */
   readonly isSpent?: boolean;
+  /** Whether it stands in for an error of the model. */
+  readonly isStale?: boolean;
 }
 
 export type Miss =
@@ -31,7 +32,7 @@ export type Miss =
   /** The client has asked for a newer answer. */
   | { readonly kind: "outdated" }
   /** The entry has to be computed again. */
-  | { readonly kind: "due"; readonly due: DueEntry; readonly found: FoundEntry };
+  | DueReview & { readonly kind: "due"; readonly found: FoundEntry };
 
 export const OUTDATED: Miss = { kind: "outdated" };
 const ABSENT: Miss = { kind: "absent" };
@@ -69,8 +70,9 @@ export async function lookUpAnswer(
   const reviewing = reviewAnswer(parts, request, found.key, found.entry);
   const review = reviewing instanceof Promise ? await reviewing : reviewing;
   if (review === "hit") return found;
+  if (review === "waited") return await lookUpAnswer(parts, request, key, keys, sent, false);
   const spent = { ...found, isSpent: true };
-  return review === "spent" ? spent : { kind: "due", due: review, found: spent };
+  return review === "spent" ? spent : { kind: "due", ...review, found: spent };
 }
 
 function readInTurn(

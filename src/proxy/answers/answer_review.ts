@@ -10,7 +10,7 @@ import type { Charge } from "../resources/buffer_budget.ts";
 import { isComparable } from "../revalidation/answer_match.ts";
 import { checkInBackground } from "../revalidation/background_check.ts";
 import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
-import type { Checks } from "../revalidation/checks.ts";
+import { type Checks, latestDateMs } from "../revalidation/checks.ts";
 import { inputSize } from "../revalidation/input_size.ts";
 import type { Reading, Sample, SampleRole } from "../revalidation/sample.ts";
 import { SampleCalls, type SampleInputs } from "../revalidation/sample_calls.ts";
@@ -25,8 +25,18 @@ import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 import { namedBy } from "../versions/named_version.ts";
 import { callOf, type CallRequest, type DueEntry } from "./call_request.ts";
 
-/** A `spent` hit saves nothing, because a comparison has taken its call. */
-export type Review = "hit" | "spent" | DueEntry;
+/**
+ * A `spent` hit saves nothing, because a comparison has taken its call. A request that has `waited`
+ * for other checks looks its entry up again, since one of them may have replaced it.
+ */
+export type Review = "hit" | "spent" | "waited" | DueReview;
+
+export interface DueReview {
+  readonly due: DueEntry;
+  /** Returns whether the entry may stand in for an error. It is null for one in doubt or retired. */
+  readonly allowsStale: (() => Promise<boolean>) | null;
+}
+
 type Answer = Entry<AnswerDescription>;
 
 /** Decides whether an entry is served. It may start a check or an audit, for which it does not wait. */
@@ -36,10 +46,12 @@ export function reviewAnswer(
   key: string,
   entry: Answer,
 ): Review | Promise<Review> {
-  const { storedAtMs } = entry.description;
-  const isYoung = storedAtMs >= freshSinceMs(parts, request);
-  if (isYoung && request.revalidateMs === 0) return "hit";
+  const { storedAtMs, modelMs } = entry.description;
+  const sinceMs = freshSinceMs(parts, request);
+  if (request.revalidateMs === 0 && storedAtMs >= sinceMs) return "hit";
   const gate = gateOf(parts, request);
+  const isYoung = storedAtMs >= sinceMs + gate.leadMs(modelMs) &&
+    storedAtMs <= latestDateMs(parts, request);
   if (isYoung && !gate.wantsRepeat) return served(request, gate, false);
   const review = new EntryReview(parts, request, key, entry, gate);
   if (isYoung) return review.repeat();
@@ -58,31 +70,48 @@ class EntryReview {
     readonly gate: CheckGate,
   ) {
     this.#parameters = parametersOf(parts, request);
-    this.checks = checksOf(parts, request, gate, this.#parameters, namedBy(entry));
+    this.checks = checksOf(
+      parts,
+      request,
+      gate,
+      this.#parameters,
+      namedBy(entry),
+      entry.description.modelMs,
+    );
   }
 
   async choose(): Promise<Review> {
     const { parts, request, key, checks } = this;
     const stored = { storedAtMs: this.entry.description.storedAtMs, size: this.#size };
     const due = { ...stored, key, parameters: this.#parameters };
-    if (!isComparable(readingOf(this.entry))) {
+    const whole = readingOf(this.entry);
+    if (!isComparable(whole)) {
       // After an update of its server, only a new answer is known to be right.
-      const isOutdated = stored.storedAtMs <= request.version.markedAtMs;
-      return isOutdated ? { ...due, role: "replaced", isOptional: false } : "hit";
+      if (stored.storedAtMs > request.version.markedAtMs) return "hit";
+      return { due: { ...due, role: "replaced", worth: null }, allowsStale: null };
     }
-    const limits = { needsCall: false, maySample: true, ...request.directives };
-    const { call, roles, hasUncovered } = await checks.choose([stored], limits);
+    const { client, directives } = request;
+    const { state, call, roles, worth, isOnlyCheck } = await checks.choose([stored], {
+      ownCall: "none",
+      maySample: true,
+      onlyIfCached: directives.onlyIfCached,
+      client,
+      whole,
+    });
+    if (call === "waited") return call;
     const role = roles.get(stored);
-    if (role === undefined) return hasUncovered ? this.#served(false) : this.serve();
+    if (role === undefined) return state === "held" ? this.serve() : this.#served(false);
     if (call === "background") return this.#check(role as SampleRole);
     parts.versions.marks.follow(request.version);
-    return { ...due, role, isOptional: call === "optional" };
+    const allowsStale = (): Promise<boolean> =>
+      checks.allowsStale([stored], parts.retention.staleMs(directives));
+    return { due: { ...due, role, worth }, allowsStale: isOnlyCheck ? allowsStale : null };
   }
 
   /** Serves an entry under its lease. */
   serve(): Review {
     const { parts: { audits, budget }, request, entry } = this;
-    const isAudited = entry.description.storedAtMs < unauditedSinceMs(request) &&
+    const isAudited = entry.description.storedAtMs < unauditedSinceMs(this.parts, request) &&
       audits.draw([entry], request.version.scope, budget.isSpent).length > 0 &&
       this.checks.allowsAudit(entry.description.storedAtMs) && isComparable(readingOf(entry));
     return isAudited ? this.#check("audit") : this.#served(false);
@@ -138,13 +167,12 @@ export async function confirmAnswer(
 ): Promise<boolean> {
   const { key, parameters, role, storedAtMs, size } = call.checked!;
   const request = { ...call, api: apiNamed(call.apiName) };
-  const gate = gateOf(parts, request);
-  if (role === "replaced") return false;
-  if (old?.description.storedAtMs !== storedAtMs) {
-    gate.cancel();
+  if (role === "replaced" || old?.description.storedAtMs !== storedAtMs) {
+    cancelCheck(parts, call);
     return false;
   }
-  const checks = checksOf(parts, request, gate, parameters, namedBy(old));
+  const gate = gateOf(parts, request);
+  const checks = checksOf(parts, request, gate, parameters, namedBy(old), 0, sentAtMs);
   const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
   const isWanted = (): boolean => parts.sweep.nowMs() < endsAtMs;
   const inputs = wholeInput(parts, call, requestBody);
@@ -160,6 +188,17 @@ export async function confirmAnswer(
   if (!checks.keeps(finding)) return false;
   parts.renewals.noteUse(checks, key, storedAtMs);
   return true;
+}
+
+/** Ends the check of a request that makes no call of its own, or whose client has left. */
+export function cancelCheck(parts: ProxyParts, call: CallRequest): void {
+  const worth = call.checked?.worth ?? null;
+  if (worth !== null) gateOf(parts, call).cancel(worth);
+}
+
+/** Ends the check of a call whose answer cannot be compared. */
+export function failCheck(parts: ProxyParts, call: CallRequest): void {
+  if (call.checked !== null && call.checked.worth !== null) gateOf(parts, call).fail();
 }
 
 function served({ directives }: CacheableRequest, gate: CheckGate, hasCall: boolean): Review {

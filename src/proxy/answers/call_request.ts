@@ -29,8 +29,8 @@ export interface DueEntry extends StoredEntry {
   /** The request's `parametersOf()`. */
   readonly parameters: string;
   readonly role: SampleRole | "replaced";
-  /** Whether the entry is served if the call fails. */
-  readonly isOptional: boolean;
+  /** What its check is worth at the gate, or null if none has begun there. */
+  readonly worth: number | null;
 }
 
 export function callOf(

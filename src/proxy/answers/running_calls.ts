@@ -8,6 +8,7 @@ import type { AnswerSource } from "../messages/answer_source.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import { DeferredSource } from "../messages/deferred_source.ts";
 import { Presence } from "../messages/presence.ts";
+import { cancelCheck } from "./answer_review.ts";
 import type { CallHomes } from "./call_homes.ts";
 import type { CallRequest } from "./call_request.ts";
 import { type CallHead, SharedAnswer } from "./shared_answer.ts";
@@ -63,7 +64,10 @@ export class RunningCalls {
       }
       const isCollapsed = answer !== undefined;
       const needsOwnState = isCollapsed && (request.needsOwnState || answer!.request.needsOwnState);
-      if (isCollapsed || isClosed) this.#homes.leave(key);
+      if (isCollapsed || isClosed) {
+        this.#homes.leave(key);
+        cancelCheck(this.#parts, request);
+      }
       if (isClosed) return { kind: "ended", ending: "unattended", hasCalled: false };
       if (needsOwnState && this.#keepingModels.has(model)) return STATEFUL;
       answer ??= this.#start(request, body);

@@ -14,7 +14,7 @@ import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts"
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { AnswerSource } from "../messages/answer_source.ts";
 import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
-import type { ErrorKind } from "../messages/proxy_error.ts";
+import type { ProxyError } from "../messages/proxy_error.ts";
 import {
   cacheDirectives,
   type Header,
@@ -32,7 +32,6 @@ import {
   PIECE_BYTES_MAX,
   STREAM_WAIT_MS_MAX,
 } from "../resources/proxy_limits.ts";
-import { gateOf } from "../revalidation/subjects.ts";
 import {
   type AnswerDescription,
   decodeAnswer,
@@ -42,7 +41,7 @@ import {
   type Entry,
 } from "../store/cache_entry.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
-import { confirmAnswer } from "./answer_review.ts";
+import { cancelCheck, confirmAnswer, failCheck } from "./answer_review.ts";
 import type { CallRequest } from "./call_request.ts";
 
 export interface CallHead {
@@ -50,7 +49,7 @@ export interface CallHead {
   readonly headers: Header[];
   readonly storing: Storing;
   /** Set if the call has failed, and this is the head of the proxy's error. */
-  readonly error?: ErrorKind;
+  readonly error?: Pick<ProxyError, "kind" | "message">;
   /** The body's length, or null if it is still arriving. */
   readonly lengthBytes: number | null;
 }
@@ -75,8 +74,6 @@ export class SharedAnswer implements CallOwner {
   #hasSentHead = false;
   #isTruncated = false;
   #isCompared = false;
-  /** Whether the head is due, but awaits the first output. */
-  #isWithheld = false;
   #readersEver = 0;
   /** The answer of another call that has finished first. */
   #substitute = NO_BYTES;
@@ -169,7 +166,7 @@ export class SharedAnswer implements CallOwner {
     // After an overflow, a reader that waited for this would hold up the buffer.
     if (check.isKept !== null || buffer.hasOverflowed) this.isKept.resolve(check.isKept);
     if (check.hasLastEvent && call.isOpen) call.holdBack();
-    else if (this.#hasSentHead || buffer.hasOverflowed || this.#isWithheld) this.#publish();
+    else if (this.#hasSentHead || buffer.hasOverflowed) this.#publish();
   }
 
   onSlow(): void {
@@ -178,11 +175,6 @@ export class SharedAnswer implements CallOwner {
 
   /** Gives the clients the headers, and all that has arrived. */
   #publish(): void {
-    const { head, check } = this.#received!;
-    // Until then a check can still fail, and leave its clients the cached answer.
-    this.#isWithheld = this.request.checked?.isOptional === true && !this.#hasSentHead &&
-      head.status === 200 && !check.hasOutput && !this.buffer.hasOverflowed;
-    if (this.#isWithheld) return;
     if (!this.#hasSentHead) this.#sendHead(this.#received!.obstacle ?? "unknown", null);
     this.buffer.publish();
   }
@@ -235,8 +227,9 @@ export class SharedAnswer implements CallOwner {
   onEnding(ending: CallEnding): void {
     const { buffer, call: { error, storing } } = this, received = this.#received;
     this.#onEnded();
-    if (this.request.checked !== null && !this.#isCompared) {
-      gateOf(this.#parts, this.request).cancel();
+    if (!this.#isCompared) {
+      const isCancelled = ending === "unattended" || ending === "preempted" || ending === "found";
+      (isCancelled ? cancelCheck : failCheck)(this.#parts, this.request);
     }
     this.isKept.resolve(received?.check.isKept ?? null);
     if (ending === "stored" || ending === "unstored" || ending === "storeSlow") {
@@ -247,12 +240,12 @@ export class SharedAnswer implements CallOwner {
       buffer.finish("end");
     } else if (error !== null && !this.#hasSentHead) {
       buffer.replace(error.body);
-      const { status, headers, kind } = error;
+      const { status, headers, kind, message } = error;
       this.result.resolve({
         status,
         headers,
         storing: "unknown",
-        error: kind,
+        error: { kind, message },
         lengthBytes: buffer.lengthBytes,
       });
       buffer.finish("end");

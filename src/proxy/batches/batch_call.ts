@@ -6,9 +6,6 @@ import type { Bytes } from "../messages/body_source.ts";
 import { headerValue, sharedHeaders } from "../messages/proxy_headers.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../resources/proxy_limits.ts";
-import { SWEEP_MS } from "../resources/sweep.ts";
-import { SILENCE_MS_MAX, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
-import { isRefusal, unlessSilent } from "../revalidation/optional_call.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { Slot } from "./batch_slots.ts";
 import { type Envelope, withUsageOf } from "./envelope.ts";
@@ -34,17 +31,10 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   protected readonly call: Call;
   readonly #bytesMax: number;
   #envelope: Envelope | null = null;
-  /** The time on the sweep's clock until which a check goes on without a client. */
-  #wantedUntilMs: number;
-  /** Whether the batch has been answered without it. */
-  #isDetached: boolean = false;
 
-  /** An optional call only checks outputs, which the batch may serve instead; see `succeeds()`. */
-  constructor(batch: Batch, readonly mode: BatchMode, readonly isOptional: boolean = false) {
+  constructor(batch: Batch, readonly mode: BatchMode) {
     super(batch, mode === "replacing");
     const { parts, request, slots } = batch;
-    // A client whose timeout is short would otherwise never find that the model hangs.
-    this.#wantedUntilMs = isOptional ? parts.sweep.nowMs() + SILENCE_MS_MAX + SWEEP_MS : 0;
     this.#bytesMax = Math.min(BATCH_ANSWER_BYTES_MAX, parts.budget.bytesMax);
     this.call = new Call(parts, {
       request: request.upstream,
@@ -59,41 +49,16 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     if (request.client.hasLeft) this.call.noteDeparture();
   }
 
-  override get hasClients(): boolean {
-    const { sweep, budget } = this.parts;
-    if (this.#isDetached) return sweep.nowMs() < this.#wantedUntilMs && !budget.isSpent;
-    return super.hasClients || this.reader === null && sweep.nowMs() < this.#wantedUntilMs;
-  }
-
-  /** Returns false if the model fails or is silent. The call then no longer changes the batch. */
-  async succeeds(): Promise<boolean> {
-    const { sweep } = this.parts;
-    const { gate } = this.batch.samples!;
-    const ended = this.result.promise.then((answer) => !this.#isFailure(answer), () => false);
-    const timely = await unlessSilent(sweep, gate, ended);
-    // The comparison of an answer may take further calls.
-    const result = timely === null && this.#envelope !== null ? await ended : timely;
-    if (result === true) return true;
-    const isFirstSilent = result === null && !gate.isExcused;
-    this.#isDetached = true;
-    this.#wantedUntilMs = isFirstSilent ? sweep.nowMs() + UNATTENDED_MS_MAX : 0;
-    if (isFirstSilent) gate.noteSilence();
-    else if (result === false) gate.noteFailure();
-    void ended.then(() => this.reader?.close());
-    return false;
-  }
-
   override async lookUp(keys: readonly string[]): Promise<readonly string[]> {
     const { slots } = this.batch;
     const wanted = keys.map((key) => slots.slotOf(key));
-    if (this.#isDetached) return keys;
     if (this.mode !== "original") await slots.read(wanted, false);
     this.parts.budget.endTurn(this.charge);
     return slots.missing(wanted).map(({ key }) => key);
   }
 
   override onAwaitedProgress(): boolean {
-    if (!this.isOptional) this.batch.showProgress(null);
+    this.batch.showProgress(null);
     return true;
   }
 
@@ -132,7 +97,7 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   onSlow(): void {
     const head = this.head!;
     const type = headerValue(head.headers, "content-type") ?? "json";
-    this.showsProgress = !this.isOptional && this.call.isOpen && /json|^text/i.test(type) &&
+    this.showsProgress = this.call.isOpen && /json|^text/i.test(type) &&
       this.obstacle !== "encoding";
     if (this.showsProgress) this.batch.showProgress(head.headers);
   }
@@ -148,19 +113,11 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   ): Promise<ReadonlySet<string>> | undefined {
     const { slots, samples, outcome } = this.batch;
     this.#envelope = envelope;
-    if (!this.#isDetached) {
-      slots.fill(this.sent, outputs);
-      outcome.bill.envelope = withUsageOf(this.request.api, outcome.bill.envelope, envelope);
-      outcome.headers = this.head!.headers;
-    }
+    slots.fill(this.sent, outputs);
+    outcome.bill.envelope = withUsageOf(this.request.api, outcome.bill.envelope, envelope);
+    outcome.headers = this.head!.headers;
     const bySlot = new Map(this.sent.map((slot, i) => [slot, outputs[i]]));
-    return samples?.compare(bySlot, this.call.sentAtUnixMs, !this.#isDetached);
-  }
-
-  /** On a route that may have side effects, any answer with status 200 is the client's. */
-  #isFailure(answer: BatchAnswer | null): boolean {
-    if (answer === null || answer.envelope !== null || isRefusal(answer.status)) return false;
-    return answer.status !== 200 || !this.request.upstream.isUnrepeatable;
+    return samples?.compare(bySlot, this.call.sentAtUnixMs, this.head!.headers);
   }
 
   protected respond(body: ProxyAnswer["body"], storing: Storing): void {

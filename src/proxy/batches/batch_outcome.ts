@@ -20,6 +20,8 @@ export interface Bill {
 export class BatchOutcome {
   /** Whether the batch has needed a call, other than an audit. */
   hasCalled = false;
+  /** Whether its cached outputs stand in for an error of the model. */
+  isStale = false;
   cause: Forwarded["cause"] = "partial";
   /** Why cached outputs were computed again, as in proxy_reasons.ts. */
   reason: "audit" | "check" | "changed" | null = null;
@@ -78,7 +80,13 @@ export class BatchOutcome {
     const isHit = !this.hasCalled && this.reason === null;
     if (isHit) {
       const counts = { inputCount: ordered.length, savedCount: this.#savedCount };
-      report.settle({ kind: "hit", key: this.#key, ageS: ageS(cached), ...counts });
+      report.settle({
+        kind: "hit",
+        key: this.#key,
+        ageS: ageS(cached),
+        isStale: this.isStale,
+        ...counts,
+      });
     } else this.settle(true);
     const found = ordered.map(({ output }) => output!);
     const { description } = found.find((each) => "envelope" in each.description) ?? found[0];

@@ -2,7 +2,7 @@
 //
 //   lookUp → choose → verify → assemble      `verify` returns to `choose` if the outputs are of two
 //             ↓  ↑                           models, and after waiting for an audit.
-//             call                           A check that fails leads from `call` to `verify`.
+//             call                           `stale-if-error` leads from `call` to `verify`.
 //
 // A batch is audited at most once, and every other cycle passes through `call`. That phase is entered
 // at most `OUTPUT_CALLS_MAX` times, so every batch ends.

@@ -2,18 +2,21 @@
 // but returns those that the batch has to discard.
 //
 // Blocking checks and outputs in doubt count as missing, so they share the batch's call with its new
-// inputs. An audit comes last and has a call of its own, because further inputs could make that one fail.
+// inputs. So does an audit, and at least the oldest cached input, whose comparison keeps the batch from
+// mixing two models. Only a batch that needs no call has its audit in the background.
 import { shortLived } from "../../runtime/short_lived.ts";
 import { embeds } from "../apis/api.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { AUDIT_WAIT_MS_MAX, checkInBackground, isWrong } from "../revalidation/background_check.ts";
 import type { StoredEntry } from "../revalidation/check_coverage.ts";
 import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
-import type { Checks } from "../revalidation/checks.ts";
+import { type Checks, latestDateMs } from "../revalidation/checks.ts";
 import { inputSize } from "../revalidation/input_size.ts";
-import type { Sample, SampleRole } from "../revalidation/sample.ts";
+import { isQuotaLow } from "../revalidation/rate_limits.ts";
+import { needsGate, passes, type Sample, type SampleRole } from "../revalidation/sample.ts";
 import { SampleCalls } from "../revalidation/sample_calls.ts";
 import {
   checksOf,
@@ -42,8 +45,10 @@ const WAITING_INPUTS_MIN = 16;
 export class BatchSamples {
   /** Null until an output needs them. They are those of one model's name. */
   checks: Checks | null = null;
-  /** Whether the last choice has discarded only outputs that may be served if their call fails. */
-  isOptional: boolean = false;
+  /** Whether the last choice has discarded outputs only to get their lease. */
+  isOnlyCheck: boolean = false;
+  /** Whether the batch's call has cached inputs that it could have done without. */
+  hasTakenAlong: boolean = false;
   readonly gate: CheckGate;
   #named: string = "";
   /** The samples that await the answer of the batch's own call. */
@@ -64,8 +69,10 @@ export class BatchSamples {
   /** The calls that may yet have samples. After them, doubtful outputs are simply replaced. */
   #callsLeft = SAMPLED_CALLS_MAX;
   #hasMismatch = false;
-  /** Whether a check has begun at the gate, and nothing else is going to end it. */
-  #holdsGate = false;
+  /** Whether a comparison has not confirmed its output. */
+  #isUnconfirmed = false;
+  /** The worth of a check that has begun at the gate, if nothing else is going to end it. */
+  #heldWorth: number | null = null;
 
   constructor(
     readonly parts: ProxyParts,
@@ -75,14 +82,20 @@ export class BatchSamples {
   ) {
     this.gate = gateOf(parts, request);
     this.#freshSinceMs = freshSinceMs(parts, request);
-    this.#unauditedSinceMs = unauditedSinceMs(request);
+    this.#unauditedSinceMs = unauditedSinceMs(parts, request);
     this.#waitsUntilMs = parts.sweep.nowMs() + AUDIT_WAIT_MS_MAX;
   }
 
-  /** Returns the slots whose outputs cannot be served. It needs no promise if all have a lease. */
+  /** Returns the slots that have to be computed again. It needs no promise if all have a lease. */
   choose(): Promise<Slot[]> | Slot[] {
-    const { slots, request: { version }, parts: { versions: { marks } } } = this;
-    this.isOptional = false;
+    const unfit = this.#chooseUnfit();
+    return Array.isArray(unfit) ? this.#takeAlong(unfit) : unfit.then((it) => this.#takeAlong(it));
+  }
+
+  #chooseUnfit(): Promise<Slot[]> | Slot[] {
+    const { slots, request: { api, version }, parts: { versions: { marks } } } = this;
+    this.isOnlyCheck = false;
+    this.finish();
     for (const slot of this.#pending.keys()) if (slot.output !== null) this.#pending.delete(slot);
     const discarded = this.outcome.hasCalled ? [] : this.#takeOtherWidth();
     if (marks.timeOf(version) !== version.markedAtMs) {
@@ -95,15 +108,43 @@ export class BatchSamples {
       for (const slot of computed) discarded.push(slot);
       marks.follow(version);
     }
-    const sinceMs = Math.max(this.#freshSinceMs, version.markedAtMs + 1);
-    const first = slots.find((slot) => isBefore(slot, sinceMs));
+    const freshSinceMs = this.#freshSinceMs + this.gate.leadMs(this.#modelMs);
+    // A doubt about rows sets no mark.
+    const sinceMs = this.#isUnconfirmed && !embeds(api)
+      ? Infinity
+      : Math.max(freshSinceMs, version.markedAtMs + 1);
+    const latestMs = latestDateMs(this.parts, this.request);
+    const first = slots.find((slot) => isOutside(slot, sinceMs, latestMs));
     if (first === undefined) return this.gate.wantsRepeat ? this.#chooseRepeat() : discarded;
     const timesMs: number[] = [];
     for (const slot of slots) {
-      if (isBefore(slot, sinceMs) && timeOf(slot) !== timesMs.at(-1)) timesMs.push(timeOf(slot));
+      if (isOutside(slot, sinceMs, latestMs) && timeOf(slot) !== timesMs.at(-1)) {
+        timesMs.push(timeOf(slot));
+      }
     }
     if (this.#checksFor(first).holds(timesMs)) return discarded;
     return this.#chooseOld(sinceMs, new Set(discarded));
+  }
+
+  /** Adds the audit's inputs to those of a batch that calls the model anyway. */
+  #takeAlong(unfit: Slot[]): Slot[] {
+    const { slots, outcome, parts: { audits, retention }, request } = this;
+    if (unfit.length === 0 && slots.every(({ output }) => output !== null)) return unfit;
+    const { model, directives, revalidateMs } = request;
+    const isOff = audits.share === 0 || revalidateMs === 0 || directives.onlyIfCached;
+    if (isOff || outcome.hasCalled || this.hasTakenAlong) return unfit;
+    const discarded = new Set(unfit);
+    const untilMs = retention.hasChosenAge(model, directives) ? this.#freshSinceMs : Infinity;
+    const cached = [...slots.keys()]
+      .filter((index) => isBefore(slots[index], untilMs) && !discarded.has(slots[index]));
+    if (cached.length === 0) return unfit;
+    const oldest = cached.reduce((a, b) => timeOf(slots[b]) < timeOf(slots[a]) ? b : a);
+    const hasSamples = this.#pending.size > 0;
+    if (!(hasSamples ? this.checks! : this.#checksFor(slots[oldest])).takesAlong) return unfit;
+    const drawn = this.#draw(cached.filter((index) => namedBy(slots[index]) === this.#named));
+    const along = new Set(hasSamples ? drawn : [oldest, ...drawn]);
+    this.hasTakenAlong = along.size > 0;
+    return [...unfit, ...[...along].map((index) => this.#take(this.#outputAt(index), "audit"))];
   }
 
   /** Takes a sample of each width, before a mixed batch is computed again. */
@@ -120,7 +161,7 @@ export class BatchSamples {
   async compare(
     outputs: ReadonlyMap<Slot, Output>,
     sentAtMs: number,
-    isAwaited: boolean,
+    headers: readonly Header[],
   ): Promise<ReadonlySet<string>> {
     const { parts, request, slots } = this;
     const { api, version, charge, client } = request;
@@ -133,19 +174,21 @@ export class BatchSamples {
       const hasOthers = slots.some(({ isComputed }) => !isComputed);
       const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
       const isWanted = (): boolean =>
-        isAwaited && embeds(api) ? !client.hasLeft : parts.sweep.nowMs() < endsAtMs;
-      this.#holdsGate = false;
+        embeds(api) ? !client.hasLeft : parts.sweep.nowMs() < endsAtMs;
+      if (samples.some(needsGate)) this.#heldWorth = null;
+      if (this.hasTakenAlong && isQuotaLow(headers)) parts.audits.pause("audits", version.scope.id);
       const findings = await checks.compare({
         samples,
         answers: samples.map(({ index }) => readingOf(request, outputs.get(slots[index])!)),
         calls: new SampleCalls(parts, request, this.#inputsOf(request), charge, isWanted),
         departure: { atMs: sentAtMs, markedAtMs: version.markedAtMs },
-        awaited: !isAwaited ? "byNobody" : hasOthers ? "forOthers" : "forItself",
+        awaited: hasOthers ? "forOthers" : "forItself",
       });
       findings.forEach((finding, i) => {
         const { index, key, role, storedAtMs } = samples[i];
         this.#pending.delete(slots[index]);
         this.#hasMismatch ||= finding.verdict === "different";
+        this.#isUnconfirmed ||= !passes(finding);
         // Further samples would prove as little.
         const isVain = finding.verdict === "renamed" || finding.verdict === "unknown";
         if (isVain && role !== "width") this.#callsLeft = 0;
@@ -157,7 +200,7 @@ export class BatchSamples {
       const isVarying = widths.length > 0 && !widths.some(isWrong);
       if (isVarying) parts.widths.noteVarying(version.scope);
     }
-    if (this.#hasMismatch && isAwaited) this.outcome.reason = "changed";
+    if (this.#hasMismatch) this.outcome.reason = "changed";
     // The answer differs from the old vectors, so it is of the model after the mark.
     if (this.#hasMismatch) parts.versions.marks.follow(version);
     return keptKeys;
@@ -165,21 +208,12 @@ export class BatchSamples {
 
   /** Draws the outputs to audit, unless a check is due in the background. Returns whether there are any. */
   drawAudit(): boolean {
-    const { parts: { audits, budget }, request: { api, upstream, version }, slots } = this;
-    const sinceMs = this.#unauditedSinceMs;
-    this.#unauditedSinceMs = 0;
+    const { slots, outcome, request: { upstream } } = this;
     if (this.#background.size > 0) return true;
-    // Rows get no more calls than a direct connection would make.
-    if (this.checks === null || sinceMs === 0 || this.outcome.hasCalled && !embeds(api)) {
-      return false;
-    }
-    const old: number[] = [];
-    slots.forEach((slot, index) => {
-      if (!slot.isComputed && isBefore(slot, sinceMs)) old.push(index);
-    });
-    const candidates = upstream.isUnrepeatable ? old.slice(0, 1) : old;
-    const drawn = audits.draw(candidates, version.scope, budget.isSpent);
-    if (drawn.length === 0 || !this.checks.allowsAudit(timeOf(slots[drawn[0]]))) return false;
+    // A batch gets no more calls than a direct connection would make.
+    if (this.checks === null || outcome.hasCalled || outcome.isStale) return false;
+    const drawn = this.#draw(slots.keys());
+    if (drawn.length === 0) return false;
     for (const index of upstream.isUnrepeatable ? slots.keys() : drawn) {
       this.#background.set(this.#outputAt(index), "audit");
     }
@@ -195,10 +229,10 @@ export class BatchSamples {
     const { dayOldBeforeMs } = checks.lease;
     const waits =
       slots.filter((slot) => isBefore(slot, dayOldBeforeMs)).length >= WAITING_INPUTS_MIN &&
-      !this.gate.isExcused && (samples[0].role === "audit" || checks.lease.isValid);
+      (samples[0].role === "audit" || checks.lease.isValid);
     const inputs = this.#inputsOf({ ...request, body: new Uint8Array(request.body) });
     this.#background.clear();
-    this.#holdsGate = false;
+    this.#heldWorth = null;
     for (const { index } of samples) outcome.audited.add(slots[index]);
     budget.endTurn(request.charge);
     const untilMs = waits ? this.#waitsUntilMs : 0;
@@ -209,21 +243,28 @@ export class BatchSamples {
     return { hasWaited: true, wrong: wrong.map(([output]) => this.#take(output, "doubted")) };
   }
 
-  /** Leaves the gate to the call that has failed, or that goes on without the request. */
-  detach(): void {
-    this.#holdsGate = false;
-    this.outcome.reason = null;
-    for (const slot of this.#pending.keys()) this.outcome.audited.add(slot);
+  /** Ends the check whose call has failed. */
+  noteFailure(): void {
+    if (this.#heldWorth !== null) this.gate.fail();
+    this.#heldWorth = null;
   }
 
-  /** Call it when the batch has ended, in any way. */
+  /** Returns whether these outputs may stand in for an error of the model. */
+  allowsStale(outputs: readonly Output[]): Promise<boolean> {
+    const entries = outputs.map(({ description: { storedAtMs } }) => ({ storedAtMs, size: 0 }));
+    return this.checks!.allowsStale(entries, this.parts.retention.staleMs(this.request.directives));
+  }
+
+  /** Ends a check that has not taken place. Call it when the batch has ended, in any way. */
   finish(): void {
-    if (this.#holdsGate) this.gate.cancel();
+    if (this.#heldWorth !== null) this.gate.cancel(this.#heldWorth);
+    this.#heldWorth = null;
   }
 
   /** Notes the cached outputs that are served. */
   noteHits(): void {
     const { checks, outcome, parts: { renewals } } = this;
+    if (outcome.isStale) return;
     let count = 0;
     for (const slot of this.slots) {
       if (slot.isComputed) continue;
@@ -235,30 +276,57 @@ export class BatchSamples {
   }
 
   async #chooseOld(sinceMs: number, discarded: Set<Slot>): Promise<Slot[]> {
-    const { slots, outcome, request: { api, directives: { onlyIfCached } } } = this;
+    const { slots, outcome, request: { api, client, directives: { onlyIfCached } } } = this;
     const checks = this.checks!;
     const maySample = this.#callsLeft > 0;
     const needsCall = discarded.size > 0 || slots.some(({ output }) => output === null);
     // A check of rows may take the young ones too.
     const untilMs = embeds(api) ? sinceMs : Infinity;
+    const latestMs = latestDateMs(this.parts, this.request);
     const outputs: CachedOutput[] = [];
     await this.parts.pacer.forEach(slots, OUTPUTS_PER_STEP, (slot, index) => {
       // The verification finds the outputs of another model.
-      if (!isBefore(slot, untilMs) || discarded.has(slot) || namedBy(slot) !== this.#named) return;
+      if (
+        !isOutside(slot, untilMs, latestMs) || discarded.has(slot) || namedBy(slot) !== this.#named
+      ) return;
       // What the batch has computed needs no check, but a later mismatch puts it in doubt.
       const isSettled = slot.isComputed && (!maySample || checks.trusts(timeOf(slot)));
       if (!isSettled) outputs.push(this.#outputAt(index));
     });
-    // After the model's answer, another call would be one more than a direct connection makes.
-    const limits = { needsCall: needsCall || outcome.hasCalled, maySample, onlyIfCached };
-    const { call, roles, hasUncovered } = await checks.choose(outputs, limits);
-    this.#holdsGate ||= roles.size > 0 && maySample && !onlyIfCached;
-    if (hasUncovered) this.#unauditedSinceMs = 0;
+    const ownCall = outcome.hasCalled ? "made" : needsCall ? "needed" : "none";
+    const limits = { ownCall, maySample, onlyIfCached, client } as const;
+    let choice = await checks.choose(outputs, limits);
+    while (choice.call === "waited") choice = await checks.choose(outputs, limits);
+    const { state, call, roles, worth, isOnlyCheck } = choice;
+    this.#heldWorth = worth;
+    // An entry without a lease gets a check instead of an audit.
+    if (state !== "held" && call !== "blocking") this.#unauditedSinceMs = 0;
     if (call === "background") this.#background = roles as Map<CachedOutput, SampleRole>;
     else for (const [output, role] of roles) discarded.add(this.#take(output, role));
     if (discarded.size > 0) this.#callsLeft--;
-    this.isOptional = call === "optional";
+    this.isOnlyCheck = isOnlyCheck;
     return [...discarded];
+  }
+
+  /** Returns those of these slots' indexes that the request's one audit takes. */
+  #draw(indexes: Iterable<number>): number[] {
+    const { parts: { audits, budget }, request: { upstream, version }, slots } = this;
+    const old: number[] = [];
+    for (const index of indexes) {
+      if (isBefore(slots[index], this.#unauditedSinceMs)) old.push(index);
+    }
+    this.#unauditedSinceMs = 0;
+    if (old.length === 0) return old;
+    const candidates = upstream.isUnrepeatable ? old.slice(0, 1) : old;
+    const drawn = audits.draw(candidates, version.scope, budget.isSpent);
+    return drawn.length > 0 && this.checks!.allowsAudit(timeOf(slots[drawn[0]])) ? drawn : [];
+  }
+
+  /** The time that the model has once taken for the batch's outputs. */
+  get #modelMs(): number {
+    let sumMs = 0;
+    for (const { output } of this.slots) sumMs += output?.description.modelMs ?? 0;
+    return sumMs;
   }
 
   async #chooseRepeat(): Promise<Slot[]> {
@@ -289,7 +357,7 @@ export class BatchSamples {
     if (this.checks === null) this.#checksFor(slot);
     if (role === "check" || role === "replaced" && this.#callsLeft <= 0) {
       this.outcome.reason ??= "check";
-    } else if (role !== "width") this.outcome.reason = "changed";
+    } else if (role !== "width" && role !== "audit") this.outcome.reason = "changed";
     if (role !== "replaced") this.#pending.set(slot, this.#sampleOf(output, role));
     return slot;
   }
@@ -322,6 +390,7 @@ export class BatchSamples {
         this.gate,
         this.#parametersOf(),
         this.#named,
+        this.#modelMs,
       );
     }
     return this.checks;
@@ -330,6 +399,11 @@ export class BatchSamples {
 
 function isBefore(slot: Slot, unixMs: number): boolean {
   return slot.output !== null && timeOf(slot) < unixMs;
+}
+
+/** Whether an output is old, or dated in the future. */
+function isOutside(slot: Slot, sinceMs: number, latestMs: number): boolean {
+  return slot.output !== null && (timeOf(slot) < sinceMs || timeOf(slot) > latestMs);
 }
 
 function timeOf({ output }: Slot): number {

@@ -12,8 +12,10 @@ import type { BypassReason } from "../../telemetry/table/proxy_rows.ts";
 import { embeds } from "../apis/api.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { DeferredSource } from "../messages/deferred_source.ts";
+import { CrossedClose, ProxyError } from "../messages/proxy_error.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
+import { isOutage, withStaleHint } from "../revalidation/stale_if_error.ts";
 import { type BatchAnswer, BatchCall, type BatchMode } from "./batch_call.ts";
 import { BatchOutcome } from "./batch_outcome.ts";
 import { NEXT_PHASES, OUTPUT_CALLS_MAX, type Phase } from "./batch_phases.ts";
@@ -40,7 +42,7 @@ export class InputBatch implements Batch {
   /** Whether all outputs are from the upstream's last answer. */
   #isOneAnswer = false;
   #callCount: number = 0;
-  /** The outputs that the next call only checks. They are served if it fails. */
+  /** The discarded outputs, if the call only checks them. */
   #checked: Map<Slot, Output> | null = null;
   /** It resolves before `#work` if the answer is slow. */
   readonly #result = Promise.withResolvers<CacheResult>();
@@ -128,7 +130,7 @@ export class InputBatch implements Batch {
   /** Discards the cached outputs that cannot be served, so that they count as missing. */
   #choose(unfit: readonly Slot[]): Step {
     const { slots, outcome, parts, request: { api, directives, charge } } = this;
-    const checked = this.samples?.isOptional ? new Map(unfit.map((it) => [it, it.output!])) : null;
+    const checked = this.samples?.isOnlyCheck ? new Map(unfit.map((it) => [it, it.output!])) : null;
     slots.discard(unfit);
     const missingCount = slots.missing().length;
     if (missingCount === 0) return "verify";
@@ -136,41 +138,64 @@ export class InputBatch implements Batch {
     if (!outcome.hasCalled && findMismatch(slots.present(), api) !== null) return "verify";
     if (directives.onlyIfCached) return { kind: "notCached" };
     if (!outcome.hasCalled && missingCount === slots.distinct.length) {
-      outcome.cause = directives.refreshes ? "request" : "miss";
+      if (!this.samples?.hasTakenAlong) outcome.cause = directives.refreshes ? "request" : "miss";
       // An answer to some inputs that cannot be split is useless, and would cost a second call.
       const isUnsplit = this.#mode === "missing" && parts.unsplitEndpoints.has(this.#endpoint);
       const isOwnRequest = unfit.length > 0 && !embeds(api);
       if (isUnsplit || isOwnRequest && this.#mode === "missing") this.#mode = "original";
     }
     this.#checked = checked;
-    if (checked === null) slots.dropCached();
+    if (checked === null || parts.retention.staleMs(directives) === 0) slots.dropCached();
     parts.budget.endTurn(charge);
     return "call";
   }
 
   async #call(): Promise<Step> {
     const { slots } = this;
-    const checked = this.#checked;
-    this.#checked = null;
     // A path that has entries was proven before, and a check sends its request unchanged too.
-    if (this.request.isProbe && checked === null) return await new BatchProbe(this).result.promise;
+    if (this.request.isProbe && this.#checked === null) {
+      return await new BatchProbe(this).result.promise;
+    }
     this.#callCount++;
     const isLast = this.#callCount >= OUTPUT_CALLS_MAX;
     if (isLast) slots.discard(slots.distinct);
-    const call = new BatchCall(this, isLast ? "replacing" : this.#mode, checked !== null);
+    const call = new BatchCall(this, isLast ? "replacing" : this.#mode);
     this.#mode = "missing";
-    if (checked !== null && !await call.succeeds()) {
-      slots.restore(checked);
-      this.samples!.detach();
+    let answer: BatchAnswer | null;
+    try {
+      answer = await this.#answerOf(call);
+    } catch (error) {
+      if (!(error instanceof ProxyError) || !isOutage(error.status)) throw error;
+      if (await this.#recover(error.status)) return "verify";
+      throw this.#checked === null || error instanceof CrossedClose ? error : withStaleHint(error);
+    }
+    if (answer?.envelope === null) {
+      if (!await this.#recover(answer.status)) return await this.#leaveUnsplit(answer);
+      if ("next" in answer.body) answer.body.close();
       return "verify";
     }
-    const answer = await this.#answerOf(call);
-    if (answer?.envelope === null) return await this.#leaveUnsplit(answer);
     if (isLast) return "assemble";
     if (slots.missing().length > 0) return "call";
     const refusal = await slots.readDropped();
     if (refusal !== null) return this.#passThrough(refusal);
     return slots.missing().length > 0 ? "call" : "choose";
+  }
+
+  /** Notes a call that has failed. Returns whether the checked outputs stand in for its error. */
+  async #recover(status: number): Promise<boolean> {
+    const { slots, samples, outcome } = this;
+    samples?.noteFailure();
+    const checked = this.#checked;
+    const hasFresh = slots.distinct.some(({ isComputed }) => isComputed);
+    if (checked === null || hasFresh || !isOutage(status)) return false;
+    if (!await samples!.allowsStale([...checked.values(), ...slots.present()])) return false;
+    slots.restore(checked);
+    for (const slot of checked.keys()) outcome.audited.add(slot);
+    this.#isOneAnswer = false;
+    outcome.hasCalled = false;
+    outcome.reason = null;
+    outcome.isStale = true;
+    return true;
   }
 
   /** Returns null if the outputs are of one model. Otherwise they are all computed again. */

@@ -128,6 +128,8 @@ export interface CacheDirectives {
   readonly refreshes: boolean;
   /** The oldest acceptable answer, or Infinity if the client names no limit. */
   readonly maxAgeS: number;
+  /** How long after its lease an entry may replace an error, or null if the client does not say. */
+  readonly staleIfErrorS: number | null;
 }
 
 const NO_DIRECTIVES = parseDirectives("");
@@ -139,15 +141,22 @@ export function cacheDirectives(headers: readonly Header[]): CacheDirectives {
 
 function parseDirectives(value: string): CacheDirectives {
   const items = listItems(value);
-  let maxAgeS = Infinity;
-  for (const item of items) {
-    const seconds = /^max-age="?(\d+)"?$/.exec(item)?.[1];
-    if (seconds !== undefined) maxAgeS = Math.min(maxAgeS, Number(seconds), 2 ** 31);
-  }
+  const maxAgeS = secondsOf(items, /^max-age="?(\d+)"?$/) ?? Infinity;
   return {
     noStore: items.includes("no-store"),
     onlyIfCached: items.includes("only-if-cached"),
     refreshes: items.includes("no-cache") || maxAgeS === 0,
     maxAgeS,
+    staleIfErrorS: secondsOf(items, /^stale-if-error="?(\d+)"?$/),
   };
+}
+
+/** Returns the least value of a directive, or null. */
+function secondsOf(items: readonly string[], directive: RegExp): number | null {
+  let least: number | null = null;
+  for (const item of items) {
+    const seconds = directive.exec(item)?.[1];
+    if (seconds !== undefined) least = Math.min(least ?? 2 ** 31, Number(seconds));
+  }
+  return least;
 }

@@ -26,7 +26,7 @@ export function errorAnswer(error: ProxyError): ProxyAnswer {
 function parametersOf(outcome: Outcome): string {
   switch (outcome.kind) {
     case "hit":
-      return `hit${keyParameter(outcome.key)}`;
+      return `hit${outcome.isStale ? "; detail=stale-if-error" : ""}${keyParameter(outcome.key)}`;
     case "forwarded": {
       const collapsed = outcome.isCollapsed ? "; collapsed" : "";
       return `fwd=${outcome.cause}${collapsed}${storingParameter(outcome)}${

@@ -17,6 +17,8 @@ interface Hit {
   readonly inputCount: number;
   /** The inputs that no audit has sent to the model. The default is all. */
   readonly savedCount?: number;
+  /** Whether the entries stand in for an error of the model. */
+  readonly isStale?: boolean | undefined;
 }
 
 /** A cacheable request that a model call has answered. */

@@ -123,6 +123,7 @@ export class ProxyStatistics {
     if (outcome.kind === "preflight") return;
     if (outcome.kind === "hit") {
       const { inputCount, savedCount = inputCount } = outcome;
+      if (outcome.isStale) this.add(model, "staleHits");
       return this.#countInputs(model, "hits", inputCount, savedCount);
     }
     if (outcome.kind === "bypass") this.add(model, `bypassed_${outcome.cause}`);

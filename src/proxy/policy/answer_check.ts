@@ -118,11 +118,6 @@ export class AnswerCheck {
     return this.#feed !== null;
   }
 
-  /** Whether a stream has begun to show more than reasoning. */
-  get hasOutput(): boolean {
-    return this.#choices.values().some(({ output }) => !output.isEmpty);
-  }
-
   get tokens(): number {
     return tokenCount(this.#api, this.#usage);
   }

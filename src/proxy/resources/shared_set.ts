@@ -3,6 +3,7 @@
 import { crc32 } from "node:zlib";
 import { remembered } from "../../bytes/memoized.ts";
 
+/** Each `variant` of a text is a member of its own, and needs no further checksum. */
 export class SharedSet {
   readonly #slots: Uint32Array;
 
@@ -10,21 +11,25 @@ export class SharedSet {
     this.#slots = new Uint32Array(memory);
   }
 
-  has(text: string): boolean {
-    const checksum = checksumOf(text);
+  has(text: string, variant: number = 0): boolean {
+    const checksum = memberOf(text, variant);
     return Atomics.load(this.#slots, checksum % this.#slots.length) === checksum;
   }
 
-  add(text: string): void {
-    const checksum = checksumOf(text);
+  add(text: string, variant: number = 0): void {
+    const checksum = memberOf(text, variant);
     Atomics.store(this.#slots, checksum % this.#slots.length, checksum);
   }
 
-  delete(text: string): void {
-    const checksum = checksumOf(text);
+  delete(text: string, variant: number = 0): void {
+    const checksum = memberOf(text, variant);
     Atomics.compareExchange(this.#slots, checksum % this.#slots.length, checksum, 0);
   }
 }
 
+const checksumOf = remembered((text: string): number => crc32(text));
+
 /** Never returns 0, which marks an empty slot. */
-const checksumOf = remembered((text: string): number => crc32(text) || 1);
+function memberOf(text: string, variant: number): number {
+  return (checksumOf(text) ^ variant) >>> 0 || 1;
+}

@@ -8,20 +8,27 @@ import {
   hasRecentNoise,
   isAmbiguous,
   isUnsteady,
-  leaseMsOf,
   mayBorrow,
   verdictOnThree,
   votesOf,
 } from "./answer_rule.ts";
 import { NO_COVERAGE, type StoredEntry } from "./check_coverage.ts";
+import { MATCHES_TO_LEASE } from "./check_gate.ts";
 import { type CheckRecord, NO_NOISE } from "./check_record.ts";
 import { Checks, type Comparison } from "./checks.ts";
-import type { Plan } from "./lease_rule.ts";
-import type { Finding, Knowledge, Reading, Verdict } from "./sample.ts";
+import { isUnbroken, type Plan } from "./lease_rule.ts";
+import {
+  type Finding,
+  type Knowledge,
+  needsGate,
+  type Reading,
+  type Sample,
+  type Verdict,
+} from "./sample.ts";
 import { type Roles, type Sampling, spreadOver } from "./sample_choice.ts";
 
-/** A retrained classifier keeps most labels, so a new lease for rows rests on this many. */
-const CHECKED_ROWS = 32;
+/** A model that writes so many characters again is the same. A fine-tune keeps most shorter answers. */
+const TELLING_LENGTH_MIN = 200;
 const MEASURED_ROWS_MAX = 16;
 /** An unsteady model's audits need second calls, and often begin a doubt. */
 const UNSTEADY_AUDIT_SHARE = 0.25;
@@ -38,9 +45,19 @@ interface Mismatch {
 
 export class AnswerChecks extends Checks {
   override allowsAudit(storedAtMs: number): boolean {
-    const isSpared = isUnsteady(this.lease.known, Date.now()) &&
+    const isSpared = isUnsteady(this.lease.known, this.parts.clock.nowMs()) &&
       this.parts.audits.random() >= UNSTEADY_AUDIT_SHARE;
     return !isSpared && super.allowsAudit(storedAtMs);
+  }
+
+  /** Without a lease, a matched entry is replaced. It then hits for a period, and can count again. */
+  override keeps(finding: Finding): boolean {
+    return super.keeps(finding) && (finding.role !== "check" || this.lease.isValid);
+  }
+
+  /** Each mismatch of an unsteady model would cost further calls. */
+  override get takesAlong(): boolean {
+    return !this.#isOwnRequestOnly && !isUnsteady(this.lease.known, this.parts.clock.nowMs());
   }
 
   protected get subject(): string {
@@ -49,7 +66,7 @@ export class AnswerChecks extends Checks {
 
   protected async judge(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
     const { samples, departure, awaited } = comparison;
-    const { gate, request: { api, revalidateMs } } = this;
+    const { gate, request: { revalidateMs } } = this;
     const mismatches = await this.parts.pacer.run(this.#findMismatches(comparison));
     const { known } = this.lease;
     const verdicts: Verdict[] = samples.map(() => "same");
@@ -57,16 +74,22 @@ export class AnswerChecks extends Checks {
     if (samples[0].role === "repeat") {
       hasVaried = mismatches.length > 0;
       // One equal pair says little about a model that may vary.
-      const isTelling = !isUnsteady(known, Date.now()) && !isAmbiguous(known);
+      const isTelling = !isUnsteady(known, this.parts.clock.nowMs()) && !isAmbiguous(known);
       verdicts[0] = hasVaried ? "noise" : isTelling ? "different" : "same";
     } else if (mismatches.length > 0) {
-      const isExplained = votesOf(known) === 0 && hasRecentNoise(known, revalidateMs, Date.now());
+      const isExplained = votesOf(known) === 0 &&
+        hasRecentNoise(known, revalidateMs, this.parts.clock.nowMs());
       // The request's other entries may need a call of their own.
       if (awaited === "forOthers") gate.noteSecondCall();
       const maySendAgain = !this.#isOwnRequestOnly;
-      if (maySendAgain && gate.beginMeasuring(mayBorrow(known, gate.runLength, samples.length))) {
+      // Until its noise is known, each batch that takes a row along would need a second call.
+      const isOnCredit = samples[0].role === "audit" && awaited !== "byNobody" ||
+        mayBorrow(known, gate.runLength, samples.length);
+      if (maySendAgain && gate.beginMeasuring(isOnCredit)) {
         if (samples[0].role === "check") gate.pay(SECOND_CALL_PRICE);
         if (awaited === "forItself") onDelay();
+        // The requests that wait for this check would wait for a second call too.
+        if (awaited !== "byNobody" && samples.some(needsGate)) gate.fail();
         for (const { at } of mismatches) verdicts[at] = "unknown";
         hasVaried = await this.#measure(comparison, mismatches, verdicts);
       } else if (!isExplained) {
@@ -77,8 +100,16 @@ export class AnswerChecks extends Checks {
     const findings = samples.map((sample, i) => ({ ...sample, verdict: verdicts[i] }));
     // The answer may be that of the model before an update.
     if (departure.markedAtMs !== this.marks.markedAtMs) return findings;
-    const isBatch = api.list !== undefined;
-    const call = { findings, hasVaried, isBatch, sentAtMs: departure.atMs, nowMs: Date.now() };
+    // A mismatch that recent noise explains grants a lease, as that noise has.
+    const suffices = verdicts.every((it) => it === "same") &&
+      (mismatches.length > 0 || await this.#countMatches(samples));
+    const call = {
+      findings,
+      hasVaried,
+      suffices,
+      sentAtMs: departure.atMs,
+      nowMs: this.parts.clock.nowMs(),
+    };
     await this.apply((lease) => applyFindings(lease, call));
     if (this.lease.known.noise.measuredAtMs !== call.nowMs) return findings;
     // The noise of some rows explains the mismatches of the others.
@@ -94,9 +125,11 @@ export class AnswerChecks extends Checks {
     const roles = await super.sample(plan, entries, checks);
     if (checks === "none" || plan.due.length + plan.doubted.length === 0) return roles;
     const isWhole = this.#isOwnRequestOnly || plan.call !== "background" &&
-        (entries.length <= CHECKED_ROWS || plan.doubted.length > 0 || this.gate.isContested);
-    const count = isWhole ? entries.length : this.lease.isValid ? 0 : CHECKED_ROWS - roles.size;
-    for (const entry of spreadOver(entries, Math.max(0, count), this.parts.audits.random)) {
+        (entries.length <= MATCHES_TO_LEASE || plan.doubted.length > 0 || this.gate.isContested);
+    const count = this.lease.isValid ? 0 : MATCHES_TO_LEASE - roles.size;
+    const others = plan.due.filter((entry) => !roles.has(entry));
+    const { random } = this.parts.audits;
+    for (const entry of isWhole ? entries : spreadOver(others, Math.max(0, count), random)) {
       roles.getOrInsert(entry, "check");
     }
     return roles;
@@ -120,12 +153,38 @@ export class AnswerChecks extends Checks {
     return versions.marks.save(request, subject, { ...this.marks, markedAtMs, retiredUntilMs });
   }
 
-  protected isDoubtFirm(known: Knowledge): boolean {
-    return votesOf(known) >= FIRM_VOTES_MIN;
+  protected override async worthOf(whole: Reading | undefined): Promise<number> {
+    if (whole === undefined) return 1;
+    const { text } = await this.parts.pacer.run(this.#contentOf(whole));
+    return text.length >= TELLING_LENGTH_MIN ? MATCHES_TO_LEASE : 1;
   }
 
-  protected override leaseMs(known: Knowledge): number {
-    return leaseMsOf(known, this.request.revalidateMs, this.startedAtMs);
+  protected override get isGranted(): boolean {
+    return this.lease.isValid;
+  }
+
+  /** An unsteady model has many doubts that end a few requests later. */
+  protected override get toleratesDoubt(): boolean {
+    const { known } = this.lease;
+    return votesOf(known) < FIRM_VOTES_MIN &&
+      hasRecentNoise(known, this.request.revalidateMs, this.startedAtMs);
+  }
+
+  /** Counts the samples of a check that has matched. Returns whether they complete a lease. */
+  async #countMatches(samples: readonly Sample[]): Promise<boolean> {
+    const { lease, gate, parts: { countedEntries }, request: { api } } = this;
+    const due = samples.filter((it) => it.role === "check" && !lease.vouchesFor(it));
+    if (isUnbroken(lease, due, gate)) return true;
+    if (due.length === 0) return false;
+    const worth = await this.worthOf(api.list ? undefined : due[0].old);
+    let count = 0;
+    for (const { key, storedAtMs } of due) {
+      // Concurrent batches may check the same rows.
+      const name = `${gate.countId} ${storedAtMs} ${key}`;
+      if (!countedEntries.has(name)) count++;
+      countedEntries.add(name);
+    }
+    return gate.countMatches(count * worth, due.length * worth, lease.known.markedAtMs);
   }
 
   /** Whether the route may have side effects. */

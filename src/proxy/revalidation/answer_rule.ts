@@ -4,13 +4,17 @@
 //
 // the fresh answer                     verdict    effect
 // -------------------------------------------------------------------------------------------------
-// equals the stored one                same       It grants a lease. A run of them ends a doubt.
+// equals the stored one                same       It counts towards a lease. A run of them ends
+//                                                 a doubt.
 // differs, and a second one is four    different  It begins a doubt, and is a vote for a change.
 // times closer to it                              Ten votes retire the entries in doubt.
 // differs, and so does a second one    noise      It cancels two votes. If none remain, it ends the
-//                                                 doubt, and grants a lease that lasts longer.
+//                                                 doubt, and grants a lease.
 // differs, without a second call       unknown    It begins a doubt, or counts as a match while the
 //                                                 last noise is recent and no vote remains.
+//
+// One match renews a lease. Once that has lapsed, a short answer or a row is only one of the matches
+// that check_gate.ts counts, because a fine-tune keeps most of them.
 //
 // Where only a client's own request may be forwarded, its next request for an answer that has been
 // stored since the doubt began serves as the second call. That sample is a `repeat`.
@@ -29,12 +33,10 @@ export const VOTES_TO_RETIRE = 10;
 export const FIRM_VOTES_MIN = 2;
 const VOTES_PER_NOISE = 2;
 const CLOSENESS_MIN = 4;
-/** Each match costs a whole call, and an unsteady model seldom has a long run of them. */
-const ANSWERS_TO_CLEAR = 24;
+/** An unsteady model seldom has a long run of matches. */
 const UNSTEADY_MATCHES_TO_CLEAR = 6;
-/** A lease after noise lasts for so many periods, but not for longer than at the default period. */
-const NOISE_PERIODS = 5;
-const NOISE_LEASE_MS_MAX = 300_000;
+/** For so long, measured noise explains the mismatches that get no second call. */
+const NOISE_EXPLAINS_MS = 320_000;
 /** The inputs in a row that must have been compared, before a second call is made on credit. */
 const RUN_TO_BORROW = 24;
 const AMBIGUOUS_RUN_TO_BORROW = 8;
@@ -43,7 +45,8 @@ export interface CallFindings {
   readonly findings: readonly Finding[];
   /** Whether two fresh answers have differed. */
   readonly hasVaried: boolean;
-  readonly isBatch: boolean;
+  /** Whether these matches, with those before them, are enough for a lease. */
+  readonly suffices: boolean;
   readonly sentAtMs: number;
   readonly nowMs: number;
 }
@@ -67,13 +70,10 @@ export function isAmbiguous({ noise }: Knowledge): boolean {
   return noise.distance > 0;
 }
 
-/** Returns how long a lease lasts now. */
-export function leaseMsOf(known: Knowledge, periodMs: number, nowMs: number): number {
-  return hasRecentNoise(known, periodMs, nowMs) ? noiseLeaseMs(periodMs) : periodMs;
-}
-
 export function hasRecentNoise({ noise }: Knowledge, periodMs: number, nowMs: number): boolean {
-  return nowMs - noise.measuredAtMs < noiseLeaseMs(periodMs) + periodMs / 3;
+  // It lasts until the next renewal, unless the period is much shorter than by default.
+  const recentMs = Math.max(4 / 3 * periodMs, Math.min(16 / 3 * periodMs, NOISE_EXPLAINS_MS));
+  return nowMs - noise.measuredAtMs < recentMs;
 }
 
 /**
@@ -129,10 +129,11 @@ function afterMatches(lease: Lease, findings: readonly Finding[], call: CallFind
   const checks = findings.filter(({ role }) => role === "check" || role === "doubted");
   const count = checks.filter(({ storedAtMs }) => stateOf(known, storedAtMs) === "doubted").length;
   if (checks.length === 0) return known;
-  if (count === 0) return withLease(lease, known, checks, call);
+  if (count === 0) return call.suffices ? withLease(lease, known, checks, call) : known;
   const matchCount = known.streak.matchCount + count;
-  const steadyCount = call.isBatch ? MATCHES_TO_CLEAR : ANSWERS_TO_CLEAR;
-  if (matchCount >= (isUnsteady(known, call.nowMs) ? UNSTEADY_MATCHES_TO_CLEAR : steadyCount)) {
+  if (
+    matchCount >= (isUnsteady(known, call.nowMs) ? UNSTEADY_MATCHES_TO_CLEAR : MATCHES_TO_CLEAR)
+  ) {
     return withLease(lease, withoutDoubt(known), checks, call);
   }
   return { ...asAmbiguous(known), streak: { ...known.streak, matchCount } };
@@ -154,8 +155,4 @@ function withoutDoubt(known: Knowledge): Knowledge {
 
 function asAmbiguous(known: Knowledge): Knowledge {
   return { ...known, noise: { ...known.noise, distance: 1 } };
-}
-
-function noiseLeaseMs(periodMs: number): number {
-  return Math.max(periodMs, Math.min(NOISE_PERIODS * periodMs, NOISE_LEASE_MS_MAX));
 }

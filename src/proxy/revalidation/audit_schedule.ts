@@ -4,6 +4,7 @@
 // queue, and spend a quota that misses need. The share is therefore drawn from few requests.
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { Scope } from "../versions/scopes.ts";
+import type { LeaseClock } from "./lease_clock.ts";
 
 /** A pause holds on all workers, for one to two of these periods. */
 const PAUSES_MS = { audits: 60_000, measurements: 3_600_000 } as const;
@@ -19,9 +20,14 @@ export class AuditSchedule {
   readonly unattended = new Set<string>();
 
   /** `share` is a fraction. `random` returns a number from 0 up to 1. */
-  constructor(readonly share: number, readonly pauses: SharedSet, readonly random: () => number) {}
+  constructor(
+    readonly share: number,
+    readonly pauses: SharedSet,
+    readonly random: () => number,
+    readonly clock: LeaseClock,
+  ) {}
 
-  /** Returns the items to audit. Pass their samples to `checkInBackground()` at once. */
+  /** Returns the items to audit. Send them at once. */
   draw<Item>(items: readonly Item[], { id }: Scope, isMemoryShort: boolean): Item[] {
     const { share } = this;
     const grouping = Math.max(1, Math.min(GROUPING, 1 / share, GROUPING / (share * items.length)));
@@ -34,14 +40,14 @@ export class AuditSchedule {
 
   /** Pauses the audits of a scope, or the measurements of noise for a subject's small requests. */
   pause(kind: keyof typeof PAUSES_MS, id: string): void {
-    for (const periodsAhead of [0, 1]) this.pauses.add(nameOf(kind, id, periodsAhead));
+    for (const periodsAhead of [0, 1]) this.pauses.add(this.#nameOf(kind, id, periodsAhead));
   }
 
   isPaused(kind: keyof typeof PAUSES_MS, id: string): boolean {
-    return this.pauses.has(nameOf(kind, id, 0));
+    return this.pauses.has(this.#nameOf(kind, id, 0));
   }
-}
 
-function nameOf(kind: keyof typeof PAUSES_MS, id: string, periodsAhead: number): string {
-  return `${kind} ${Math.floor(Date.now() / PAUSES_MS[kind]) + periodsAhead} ${id}`;
+  #nameOf(kind: keyof typeof PAUSES_MS, id: string, periodsAhead: number): string {
+    return `${kind} ${Math.floor(this.clock.nowMs() / PAUSES_MS[kind]) + periodsAhead} ${id}`;
+  }
 }

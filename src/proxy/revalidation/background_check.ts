@@ -3,9 +3,9 @@
 // Audits pause if such a call fails or takes longer than AUDIT_WAIT_MS_MAX, if its answer says that more
 // than a tenth of a rate limit is used, or if a client leaves while it waits for one.
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import { SILENCE_MS_MAX, UNATTENDED_MS_MAX } from "./check_gate.ts";
+import { UNATTENDED_MS_MAX } from "./check_gate.ts";
 import type { Checks } from "./checks.ts";
-import type { Finding, Sample } from "./sample.ts";
+import { type Finding, needsGate, type Sample } from "./sample.ts";
 import { SampleCalls, type SampleInputs } from "./sample_calls.ts";
 
 /** An answer within this time is awaited. A later one is still compared, but pauses the audits. */
@@ -40,12 +40,15 @@ export async function checkInBackground(
   const running = compare(checks, samples, calls).catch((error) => {
     parts.logError(error);
     return null;
+  }).then((findings) => {
+    // A check that gets an answer ends with its comparison.
+    if (findings === null && samples.some(needsGate)) checks.gate.fail();
+    return findings;
   }).finally(() => {
     audits.runningCount--;
     charge.release();
     if (calls.hasFailed || calls.isQuotaLow) audits.pause("audits", id);
   });
-  if (samples.some(needsGate)) void watch(checks, running, calls);
   const timely = sweep.limit(running, AUDIT_WAIT_MS_MAX).then((findings) => {
     if (findings === null) audits.pause("audits", id);
     return { findings };
@@ -61,29 +64,16 @@ export async function checkInBackground(
   return null;
 }
 
-function needsGate({ role }: Sample): boolean {
-  return role === "check" || role === "doubted";
-}
-
-/** Notes a check that is silent or fails. One that gets an answer ends with its comparison. */
-async function watch(
-  { gate, parts: { sweep } }: Checks,
-  running: Promise<Finding[] | null>,
-  calls: SampleCalls,
-): Promise<void> {
-  const ended = await sweep.limit(running.then((findings) => ({ findings })), SILENCE_MS_MAX);
-  if (ended === null) gate.noteSilence();
-  else if (calls.isRefused) gate.contest(0);
-  else if (ended.findings === null) gate.noteFailure();
-}
-
 async function compare(
   checks: Checks,
   samples: readonly Sample[],
   calls: SampleCalls,
 ): Promise<Finding[] | null> {
-  const { store, versions } = checks.parts;
-  const departure = { atMs: Date.now(), markedAtMs: versions.marks.timeOf(checks.request.version) };
+  const { store, versions, clock } = checks.parts;
+  const departure = {
+    atMs: clock.nowMs(),
+    markedAtMs: versions.marks.timeOf(checks.request.version),
+  };
   const answers = await calls.ask(samples.map(({ index }) => index));
   if (answers === null) return null;
   const comparison = { samples, answers, calls, departure, awaited: "byNobody" } as const;

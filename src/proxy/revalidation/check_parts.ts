@@ -3,21 +3,26 @@ import type { Api } from "../apis/api.ts";
 import type { ProxyStatistics } from "../outcomes/proxy_statistics.ts";
 import type { BufferBudget } from "../resources/buffer_budget.ts";
 import type { RequestPacer } from "../resources/request_pacer.ts";
+import type { SharedSet } from "../resources/shared_set.ts";
 import type { EntryVersions, VersionedRequest } from "../versions/request_version.ts";
 import type { VectorMarks } from "../versions/vector_marks.ts";
 import type { VersionParts } from "../versions/version_parts.ts";
 import type { AuditSchedule } from "./audit_schedule.ts";
 import type { CheckRecords } from "./check_records.ts";
+import type { LeaseClock } from "./lease_clock.ts";
 import type { Renewals } from "./renewals.ts";
 import type { Retention } from "./retention.ts";
 
 export interface CheckParts extends VersionParts {
   readonly versions: EntryVersions & { readonly marks: VectorMarks };
+  readonly clock: LeaseClock;
   readonly retention: Retention;
   readonly renewals: Renewals;
   readonly records: CheckRecords;
   /** The words of check_gate.ts. */
   readonly gates: Float64Array;
+  /** The entries whose matches have been counted towards a lease. */
+  readonly countedEntries: SharedSet;
   readonly audits: AuditSchedule;
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;

@@ -1,19 +1,30 @@
 // Applies lease_rule.ts for one request: reads what is known about its subject, chooses the samples,
 // and stores what their comparison has shown. Its subclasses compare vectors and answers.
 import { remembered } from "../../bytes/memoized.ts";
+import { embeds } from "../apis/api.ts";
+import type { Presence } from "../messages/presence.ts";
+import { ProxyError } from "../messages/proxy_error.ts";
 import { HOLD_MS } from "../resources/proxy_limits.ts";
 import { checksumOf } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
 import { lapsedBefore, type StoredEntry } from "./check_coverage.ts";
-import type { CheckGate } from "./check_gate.ts";
+import { type CheckGate, MATCHES_TO_LEASE } from "./check_gate.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import { type CheckRecord, EMPTY_RECORD, NO_NOISE } from "./check_record.ts";
-import { Lease } from "./lease.ts";
-import { type GateState, type Plan, planChecks } from "./lease_rule.ts";
+import { Lease, type LeaseTerms } from "./lease.ts";
+import { SKEW_MS_MAX } from "./lease_clock.ts";
+import {
+  type Circumstances,
+  type GateState,
+  type LeaseState,
+  type Plan,
+  planChecks,
+} from "./lease_rule.ts";
 import {
   type Departure,
   type Finding,
   type Knowledge,
+  needsGate,
   passes,
   type Reading,
   type Sample,
@@ -22,27 +33,33 @@ import type { SampleCalls } from "./sample_calls.ts";
 import { chooseSamples, type Roles, type Sampling } from "./sample_choice.ts";
 import { stateOf } from "./vector_rule.ts";
 
-/** How long a request waits for another's check, before it makes its own. */
-const WAIT_MS_MAX = 2000;
 /** The gate of a request with `only-if-cached`. */
 const NO_CALLS: GateState = {
   isSteady: false,
   isBusy: true,
-  isExcused: false,
+  isCounting: false,
   hasFreeChecks: false,
   isPaid: false,
 };
 
-export interface Choice<Entry> extends Pick<Plan<Entry>, "call" | "hasUncovered"> {
+export interface Choice<Entry> {
+  readonly state: LeaseState;
+  /** After a request has `waited` for the checks of others, it has to choose again. */
+  readonly call: Plan<Entry>["call"] | "waited";
   readonly roles: Roles<Entry>;
+  /** What the check that has begun at the gate is worth, or null if none has. */
+  readonly worth: number | null;
+  /** Whether the call only asks for a lease, so that `stale-if-error` may cover its failure. */
+  readonly isOnlyCheck: boolean;
 }
 
-export interface ChoiceLimits {
-  /** Whether the request has to call the model for other inputs. */
-  readonly needsCall: boolean;
+export interface ChoiceLimits extends Pick<Circumstances, "ownCall"> {
   /** If not, the entries that need a check are replaced without a comparison. */
   readonly maySample: boolean;
   readonly onlyIfCached: boolean;
+  readonly client: Presence;
+  /** The entry, if it is a whole answer. */
+  readonly whole?: Reading;
 }
 
 /** The fresh answers for some samples. */
@@ -60,10 +77,9 @@ const recordKeyOf = remembered((parameters: string, named: string): string =>
 );
 
 export abstract class Checks {
-  /** It is fixed, so that a lease does not lapse during a slow request. */
-  readonly startedAtMs: number = Date.now();
   /** The record's key. Each name of a model has a lease of its own. */
   readonly key: string;
+  readonly #terms: LeaseTerms;
   /** The record as it was read, with this request's own findings. */
   #record: CheckRecord | null;
   #hasRead: boolean = false;
@@ -75,7 +91,16 @@ export abstract class Checks {
     readonly gate: CheckGate,
     readonly parameters: string,
     readonly named: string,
+    readonly modelMs: number,
+    readonly startedAtMs: number,
   ) {
+    this.#terms = {
+      nowMs: startedAtMs,
+      periodMs: request.revalidateMs,
+      leadMs: gate.leadMs(modelMs),
+      resumedAtMs: gate.resumedAtMs,
+      hasVectors: embeds(request.api),
+    };
     this.key = recordKeyOf(parameters, named);
     this.#record = parts.records.copyOf(this.key, gate);
   }
@@ -93,11 +118,12 @@ export abstract class Checks {
   holds(timesMs: readonly number[]): boolean {
     if (this.#record === null) return false;
     const { lease } = this;
-    if (lease.stage === "aged" && this.gate.isPaid) return false;
-    return timesMs.every((storedAtMs) =>
-      storedAtMs >= lease.dayOldBeforeMs && stateOf(lease.known, storedAtMs) === "trusted" &&
-      lease.vouchesFor({ storedAtMs, size: 0 })
-    );
+    const latestMs = this.#latestMs;
+    return timesMs.every((storedAtMs) => {
+      const entry = { storedAtMs, size: 0 };
+      return storedAtMs >= lease.dayOldBeforeMs && storedAtMs <= latestMs &&
+        this.trusts(storedAtMs) && lease.vouchesFor(entry) && !lease.isExpiring(entry);
+    });
   }
 
   /** Repeat it after each call, until it needs none. The caller has to compare the samples. */
@@ -105,28 +131,47 @@ export abstract class Checks {
     entries: readonly Entry[],
     limits: ChoiceLimits,
   ): Promise<Choice<Entry>> {
-    const { gate, parts: { sweep, budget } } = this;
-    const isAwaited = (): boolean => gate.isBusy && !gate.isContested && !gate.isExcused;
+    const { gate, modelMs } = this;
     // Another node may have renewed the lease.
     if (this.#record === null || !this.#hasRead && this.#plan(entries, limits).call !== "none") {
       await this.read();
     }
-    let plan = this.#plan(entries, limits);
-    if (plan.mayWait && isAwaited()) {
-      const endsAtMs = sweep.nowMs() + WAIT_MS_MAX;
-      while (isAwaited() && sweep.nowMs() < endsAtMs) await sweep.sleep(0);
-      await this.read();
-      plan = this.#plan(entries, limits);
-    }
-    const { call, hasUncovered } = plan;
-    if (call === "none" || call === "background" && budget.isSpent) {
-      return { call: "none", hasUncovered, roles: new Map() };
+    const lapsedWorth = this.lease.isRecent ? MATCHES_TO_LEASE : await this.worthOf(limits.whole);
+    // Nothing is awaited between the plan and the gate, or all waiting requests would begin a check.
+    const plan = this.#plan(entries, limits);
+    const { state, call, retired, doubted, due } = plan;
+    const idle = { state, roles: new Map(), worth: null, isOnlyCheck: false };
+    if (call === "none" || call === "background" && this.parts.budget.isSpent) {
+      return { ...idle, call: "none" };
     }
     const maySample = limits.maySample && !limits.onlyIfCached;
-    if (maySample && plan.due.length + plan.doubted.length > 0) gate.begin();
+    const isOnlyCheck = call === "blocking" && maySample && limits.ownCall === "none" &&
+      retired.length + doubted.length === 0;
+    if (isOnlyCheck && gate.isAwaited(modelMs)) {
+      await this.#wait(limits.client);
+      return { ...idle, call: "waited" };
+    }
+    const dueWorth = state === "lapsed" ? lapsedWorth : MATCHES_TO_LEASE;
+    const worth = maySample && due.length + doubted.length > 0
+      ? Math.min(MATCHES_TO_LEASE, due.length * dueWorth)
+      : null;
+    if (worth !== null) gate.begin(worth, modelMs);
     const roles = await this.sample(plan, entries, maySample ? "fewest" : "none");
-    if (plan.isPaid) gate.pay(roles.size);
-    return { call, hasUncovered, roles };
+    if (state === "rationed") gate.pay(roles.size);
+    return { state, call, roles, worth, isOnlyCheck };
+  }
+
+  /** Whether entries may stand in for a check that has failed, up to `staleMs` after their lease. */
+  async allowsStale(entries: readonly StoredEntry[], staleMs: number): Promise<boolean> {
+    const { parts: { versions, clock }, request } = this;
+    if (staleMs === 0) return false;
+    // Another request may have found a change meanwhile.
+    const { lease } = await this.read();
+    const sinceMs = Math.max(1, clock.nowMs() - staleMs - request.revalidateMs);
+    return versions.isCurrent(request) &&
+      entries.every((entry) =>
+        this.trusts(entry.storedAtMs) && lease.confirmedAtMs(entry, this.#latestMs) >= sinceMs
+      );
   }
 
   /** Returns whether to compare these young entries, to learn whether their model repeats itself. */
@@ -174,14 +219,18 @@ export abstract class Checks {
   /** Whether its use extends the TTL of an entry of this time. */
   renews(storedAtMs: number): boolean {
     const { api, model } = this.request;
-    return this.parts.retention.isRenewed(api, model) && !this.gate.isExcused &&
-      this.trusts(storedAtMs);
+    return this.parts.retention.isRenewed(api, model) && this.trusts(storedAtMs);
   }
 
   /** Whether an audit takes place that has drawn an entry of this time. Vectors may stay for a year. */
   allowsAudit(storedAtMs: number): boolean {
     const { gate, lease } = this;
-    return !gate.isExcused && (storedAtMs < lease.dayOldBeforeMs || gate.takeAudit());
+    return storedAtMs < lease.dayOldBeforeMs || gate.takeAudit();
+  }
+
+  /** Whether a batch that calls the model anyway takes cached inputs along. */
+  get takesAlong(): boolean {
+    return true;
   }
 
   /** The text that identifies the subject in its marks. */
@@ -192,8 +241,6 @@ export abstract class Checks {
   protected abstract knowledgeOf(marks: Marks, record: CheckRecord): Knowledge;
   /** Saves the part of the knowledge that must outlast its record. */
   protected abstract saveMarks(known: Marks): Promise<void>;
-  /** Whether the entries in doubt must not be served, even if the model fails. */
-  protected abstract isDoubtFirm(known: Knowledge): boolean;
 
   /** Returns the role of each of the plan's entries that is computed again, and of any others. */
   protected sample<Entry extends StoredEntry>(
@@ -201,18 +248,34 @@ export abstract class Checks {
     _entries: readonly Entry[],
     checks: Sampling,
   ): Promise<Roles<Entry>> {
-    const { pacer, audits: { random } } = this.parts;
-    const { known, periodStartMs } = this.lease;
-    const current = { ...known, coverage: lapsedBefore(known.coverage, periodStartMs) };
-    return pacer.run(chooseSamples(current, plan, { checks, nowMs: Date.now(), random }));
+    const { pacer, clock, audits: { random } } = this.parts;
+    const { known, renewedSinceMs } = this.lease;
+    const current = { ...known, coverage: lapsedBefore(known.coverage, renewedSinceMs) };
+    return pacer.run(chooseSamples(current, plan, { checks, nowMs: clock.nowMs(), random }));
   }
 
   protected readFormer(): Promise<CheckRecord> | CheckRecord {
     return EMPTY_RECORD;
   }
 
-  protected leaseMs(_known: Knowledge): number {
-    return this.request.revalidateMs;
+  /** Returns how many matches an equal answer for an entry counts as, once the lease has lapsed. */
+  protected worthOf(_whole: Reading | undefined): Promise<number> | number {
+    return MATCHES_TO_LEASE;
+  }
+
+  /** Whether the checks that have just passed are all that the lease has needed. */
+  protected get isGranted(): boolean {
+    return true;
+  }
+
+  /** Whether the entries in doubt still hit under their lease. */
+  protected get toleratesDoubt(): boolean {
+    return false;
+  }
+
+  /** Whether the check of another subject counts for this one. */
+  protected get isNameConfirmed(): boolean {
+    return false;
   }
 
   protected get marks(): Marks {
@@ -243,7 +306,9 @@ export abstract class Checks {
   }
 
   async #compare(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
-    const { samples, answers } = comparison;
+    const { samples, answers, departure } = comparison;
+    const isCheck = samples.some(needsGate);
+    if (isCheck) this.gate.noteDuration(this.parts.clock.nowMs() - departure.atMs);
     const isRenamed = samples.every(({ role, old: { named } }, i) =>
       role !== "width" && named !== "" && named !== answers[i].named
     );
@@ -251,29 +316,50 @@ export abstract class Checks {
     if (this.#record === null) await this.read();
     if (isRenamed) await this.apply(withoutLease);
     else findings = await this.judge(comparison, onDelay);
-    const hasChecks = samples.some(({ role }) => role === "check");
-    if (hasChecks || samples.some(({ role }) => role === "doubted")) {
-      if (findings.every(passes)) this.gate.pass(this.named, samples.length, hasChecks);
-      else this.gate.contest(samples.length);
-    }
+    if (!isCheck) return findings;
+    const hasGranted = this.isGranted && samples.some(({ role }) => role === "check");
+    if (findings.every(passes)) this.gate.pass(this.named, samples.length, hasGranted);
+    else this.gate.contest(samples.length);
     return findings;
   }
 
+  /** Waits until the running checks have granted a lease, or are no longer expected to. */
+  async #wait(client: Presence): Promise<void> {
+    const { gate } = this;
+    const { countId } = gate;
+    while (gate.countId === countId && gate.isAwaited(this.modelMs)) {
+      await this.parts.sweep.sleep(0);
+      if (client.hasLeft) throw ProxyError.departed();
+    }
+    this.#hasRead = false;
+  }
+
   #plan<Entry extends StoredEntry>(entries: readonly Entry[], limits: ChoiceLimits): Plan<Entry> {
-    const { lease } = this;
-    return planChecks(lease, entries, {
-      needsCall: limits.needsCall || !limits.maySample || limits.onlyIfCached,
-      areChecksOn: this.request.revalidateMs > 0,
-      isDoubtFirm: this.isDoubtFirm(lease.known),
-      isNameConfirmed: this.gate.hasPassed(this.named),
-      gate: limits.onlyIfCached ? NO_CALLS : this.gate,
+    const { ownCall, maySample, onlyIfCached } = limits;
+    return planChecks(this.lease, entries, {
+      ownCall: ownCall === "none" && (!maySample || onlyIfCached) ? "needed" : ownCall,
+      latestMs: this.#latestMs,
+      toleratesDoubt: this.toleratesDoubt,
+      isNameConfirmed: this.isNameConfirmed,
+      gate: onlyIfCached ? NO_CALLS : this.gate,
     });
   }
 
+  get #latestMs(): number {
+    return latestDateMs(this.parts, this.request);
+  }
+
+  /** A lease that is dated in the future has lapsed. */
   #leaseOf(marks: Marks, record: CheckRecord): Lease {
     const known = this.knowledgeOf(marks, record);
-    return new Lease(known, this.request, this.leaseMs(known), this.startedAtMs);
+    if (known.coverage.roundAtMs <= this.#latestMs) return new Lease(known, this.#terms);
+    return new Lease({ ...known, coverage: lapsedBefore(known.coverage, Infinity) }, this.#terms);
   }
+}
+
+/** Returns the Unix time after which the date of an entry or a lease lies in the future. */
+export function latestDateMs({ clock }: CheckParts, { revalidateMs }: CheckedRequest): number {
+  return revalidateMs === 0 ? Infinity : clock.nowMs() + SKEW_MS_MAX;
 }
 
 function withoutLease({ known }: Lease): Knowledge {

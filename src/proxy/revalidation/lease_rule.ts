@@ -1,110 +1,124 @@
-// The rule by which an old entry hits, for vectors, answers and rows. The first row that applies counts.
+// The rule by which an old entry hits, for vectors, answers and rows: without a lease, a request gets
+// what the model says. A request's entries are in the first state that applies.
 //
-// the request's entries without a lease       their check   reason
+// state      the entries                                            their check
 // -------------------------------------------------------------------------------------------------
-// none, but a lease that noise has            background *  A model that repeats itself may have
-// lengthened is one period old                              taken over.
-// none                                        none
-// any, while the model is down or hangs       background    No direct client would get an answer.
-// in doubt after one vote, under a lease      background    An unsteady model has many such doubts.
-// that noise has lengthened
-// any that are in doubt                       blocking
-// any, after three checks in this period,     background *  A job that runs newest first would never
-// while other entries have a lease                          hit.
-// have just lost it, under steady traffic     background    Only a request after a pause waits.
-// any                                         blocking
-//
-// * If the hits have paid for it.
+// wavering   are in a weak doubt, under an unsteady model's lease   runs in the background
+// doubted    are in doubt                                           blocks the request
+// expiring   have a lease that a slow model has to renew now        runs in the background
+// held       have a lease, or are in their first period             is not needed
+// rationed   lie outside a lease that has had three checks in       runs in the background, if hits
+//            this period, as in a job that runs newest first        have paid for it
+// grace      have just lost their lease, under steady traffic       runs in the background
+// uncovered  lie outside a lease that goes on                       blocks, and one match is enough
+// lapsed     have no lease                                          blocks, and may need many matches
 //
 // A scope has one check in the background at a time. If the request needs a call anyway, its check
-// shares that call, and no failure of the model excuses it. Nor does one excuse vectors that no check has
-// covered for a day: a model that starts slowly may be a new one, and an index keeps its vectors for good.
+// shares that call. Otherwise it may wait for the checks of others; see check_gate.ts.
 import type { StoredEntry } from "./check_coverage.ts";
 import type { CheckGate } from "./check_gate.ts";
 import type { Lease } from "./lease.ts";
 import { stateOf } from "./vector_rule.ts";
 
+const CHECK_BY_STATE = {
+  wavering: "background",
+  doubted: "blocking",
+  expiring: "background",
+  held: "none",
+  rationed: "background",
+  grace: "background",
+  uncovered: "blocking",
+  lapsed: "blocking",
+} as const;
+
+export type LeaseState = keyof typeof CHECK_BY_STATE;
+
 /** The entries that cannot simply hit. */
 export interface Plan<Entry> {
-  /** An `optional` call blocks the request, but the entries are served if it fails. */
-  readonly call: "none" | "background" | "optional" | "required";
+  readonly state: LeaseState;
+  readonly call: "none" | "background" | "blocking";
   readonly retired: readonly Entry[];
   readonly doubted: readonly Entry[];
   /** The entries among which checks are chosen. */
   readonly due: readonly Entry[];
-  /** Whether another request's check may make this one unnecessary. */
-  readonly mayWait?: true;
-  /** Whether the hits have to pay for the checks. */
-  readonly isPaid: boolean;
-  /** Whether entries are served that no lease covers. */
-  readonly hasUncovered: boolean;
 }
 
 export interface Circumstances {
-  /** Whether the request has to call the model for other inputs. */
-  readonly needsCall: boolean;
-  readonly areChecksOn: boolean;
-  /** Whether the entries that are in doubt or suspect must not be served, even if the model fails. */
-  readonly isDoubtFirm: boolean;
-  /** Whether the scope's last check has passed with the model that these entries name. */
+  /** Whether the request has to call the model for other inputs, or has done so. */
+  readonly ownCall: "none" | "needed" | "made";
+  /** An entry with a later date cannot be judged by its age, and is replaced. */
+  readonly latestMs: number;
+  readonly toleratesDoubt: boolean;
+  /** Whether the last check of the scope's vectors has passed with the model that these name. */
   readonly isNameConfirmed: boolean;
   readonly gate: GateState;
 }
 
 export type GateState = Pick<
   CheckGate,
-  "isSteady" | "isBusy" | "isExcused" | "hasFreeChecks" | "isPaid"
+  "isSteady" | "isBusy" | "isCounting" | "hasFreeChecks" | "isPaid"
 >;
-
-/** A `paid` check runs in the background too. */
-type Urgency = "none" | "background" | "paid" | "blocking";
 
 export function planChecks<Entry extends StoredEntry>(
   lease: Lease,
   entries: readonly Entry[],
   circumstances: Circumstances,
 ): Plan<Entry> {
-  const { needsCall, areChecksOn, isDoubtFirm, gate } = circumstances;
-  const groups = Object.groupBy(entries, ({ storedAtMs }) => stateOf(lease.known, storedAtMs));
+  const { ownCall, latestMs, gate } = circumstances;
+  const groups = Object.groupBy(
+    entries,
+    ({ storedAtMs }) => storedAtMs > latestMs ? "retired" : stateOf(lease.known, storedAtMs),
+  );
   const { retired = [] } = groups;
-  const { doubted = [], trusted = [] } = areChecksOn ? groups : {};
-  const due = trusted.filter((entry) => !lease.vouchesFor(entry));
-  const hasDue = due.length + doubted.length > 0;
-  const isRequired = needsCall || retired.length > 0 || doubted.length > 0 && isDoubtFirm;
-  const isSuspect = isDoubtFirm && due.some((entry) => lease.suspects(entry));
-  const isExcused = gate.isExcused && !isRequired && !isSuspect;
-  const urgency = hasDue && isExcused
-    ? "background"
-    : urgencyOf(lease, due, doubted, circumstances);
-  const sampled = hasDue ? due : trusted.slice(0, 1);
-  const plan = { retired, doubted, due: sampled, isPaid: urgency === "paid", hasUncovered: false };
-  const isIdle = urgency === "none" || sampled.length + doubted.length === 0;
-  if (!isIdle && isRequired) return { ...plan, call: "required" };
-  if (urgency === "blocking") {
-    return { ...plan, call: isSuspect ? "required" : "optional", mayWait: true };
+  const { doubted = [], trusted = [] } = lease.sinceMs > 0 ? groups : {};
+  const unleased = trusted.filter((entry) => !lease.vouchesFor(entry));
+  const due = unleased.length > 0 ? unleased : trusted.filter((entry) => lease.isExpiring(entry));
+  const state = leaseStateOf(lease, { doubted, unleased, due }, circumstances);
+  const hasCall = ownCall !== "none" || retired.length > 0;
+  const check = isSpared(state, circumstances) ? "none" : CHECK_BY_STATE[state];
+  if (check === "blocking" || check === "background" && hasCall) {
+    return { state, call: "blocking", retired, doubted, due };
   }
-  if (!isIdle && !gate.isBusy) {
-    return { ...plan, call: "background", doubted: doubted.slice(0, 1), hasUncovered: hasDue };
+  if (check === "background" && !gate.isBusy) {
+    return { state, call: "background", retired, doubted: doubted.slice(0, 1), due };
   }
-  const call = retired.length > 0 ? "required" : "none";
-  return { call, retired, doubted: [], due: [], isPaid: false, hasUncovered: hasDue };
+  return { state, call: retired.length > 0 ? "blocking" : "none", retired, doubted: [], due: [] };
 }
 
-function urgencyOf(
+/** Whether these entries' model has been confirmed without a break, so that one match is enough. */
+export function isUnbroken(
   lease: Lease,
-  due: readonly StoredEntry[],
-  doubted: readonly StoredEntry[],
-  { gate, isNameConfirmed, isDoubtFirm }: Circumstances,
-): Urgency {
-  const ifPaid = gate.isPaid ? "paid" : "none";
-  const isTolerant = !isDoubtFirm && lease.isValid && lease.sinceMs < lease.periodStartMs;
-  if (doubted.length > 0) return isTolerant && due.length === 0 ? "background" : "blocking";
-  if (due.length === 0) return lease.stage === "aged" ? ifPaid : "none";
+  entries: readonly StoredEntry[],
+  { isCounting }: Pick<GateState, "isCounting">,
+): boolean {
+  // An entry that a count has replaced says no more than it did then.
+  return lease.isRecent ||
+    !isCounting && entries.every((entry) => lease.vouchesFor(entry, lease.recentSinceMs));
+}
+
+function leaseStateOf(
+  lease: Lease,
+  { doubted, unleased, due }: Record<"doubted" | "unleased" | "due", readonly StoredEntry[]>,
+  { gate, isNameConfirmed, toleratesDoubt }: Circumstances,
+): LeaseState {
+  if (doubted.length > 0) {
+    return toleratesDoubt && lease.isValid && unleased.length === 0 ? "wavering" : "doubted";
+  }
+  const isRenewable = gate.isSteady && isUnbroken(lease, due, gate);
+  if (unleased.length === 0) return due.length > 0 && isRenewable ? "expiring" : "held";
   // Each document may have parameters of its own, such as its title, and so be a subject by itself.
   const unmarkedSinceMs = Math.max(lease.dayOldBeforeMs, lease.known.markedAtMs + 1);
   const hasOthersLease = isNameConfirmed && due.every((it) => it.storedAtMs >= unmarkedSinceMs);
-  if (!gate.hasFreeChecks && (lease.isValid || hasOthersLease)) return ifPaid;
-  const isLate = !gate.hasFreeChecks && lease.stage === "recent" ||
+  if (!gate.hasFreeChecks && (lease.isValid || hasOthersLease)) return "rationed";
+  const wasLeased = !gate.hasFreeChecks && lease.isRecent ||
     due.every((entry) => lease.vouchesFor(entry, lease.recentSinceMs));
-  return isLate && gate.isSteady ? "background" : "blocking";
+  if (wasLeased && isRenewable) return "grace";
+  return isUnbroken(lease, due, gate) ? "uncovered" : "lapsed";
+}
+
+/** Whether a check is left out that the entries can do without. */
+function isSpared(state: LeaseState, { ownCall, gate }: Circumstances): boolean {
+  // After the model's answer, another call would be one more than a direct connection makes.
+  if (ownCall === "made") return state === "expiring" || state === "rationed";
+  return state === "rationed" && !gate.isPaid;
 }

@@ -3,6 +3,7 @@ import { VECTOR_AGE_MS_MAX, VECTOR_TTL_MS } from "../../config/proxy_settings.ts
 import { PROXY_RENEWAL_MS_MIN } from "../../limits.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import type { EntryStore } from "../store/entry_store.ts";
+import type { LeaseClock } from "./lease_clock.ts";
 
 /** While the store is slow, further keys are left to their next use. Each takes about 200 bytes. */
 const WAITING_KEYS_MAX = 65_536;
@@ -19,13 +20,15 @@ interface Checks {
 export class Renewals {
   readonly #store: EntryStore;
   readonly #sweep: Sweep;
+  readonly #clock: LeaseClock;
   /** The new expiry times, by key. */
   #waiting = new Map<string, number>();
   #running: Promise<void> | null = null;
   /** Tags of the keys that were tried, combined with the period. */
   readonly #attempts = new Int32Array(ATTEMPT_SLOTS);
 
-  constructor(store: EntryStore, sweep: Sweep) {
+  constructor(store: EntryStore, sweep: Sweep, clock: LeaseClock) {
+    this.#clock = clock;
     this.#store = store;
     this.#sweep = sweep;
   }
@@ -39,7 +42,7 @@ export class Renewals {
   }
 
   #add(key: string, storedAtMs: number): void {
-    const nowMs = Date.now();
+    const nowMs = this.#clock.nowMs();
     // A key ends with a hash in hexadecimal.
     const hash = parseInt(key.slice(-12), 16);
     const slot = hash % ATTEMPT_SLOTS;

@@ -71,3 +71,8 @@ export interface Answer {
 export function passes({ verdict }: Finding): boolean {
   return verdict === "same" || verdict === "noise";
 }
+
+/** Whether a sample belongs to a check that has begun at the gate. */
+export function needsGate({ role }: Pick<Sample, "role">): boolean {
+  return role === "check" || role === "doubted";
+}

@@ -2,13 +2,12 @@
 // claim no keys, and their failures reach no client.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import type { Bytes } from "../messages/body_source.ts";
-import { type Header, headerValue } from "../messages/proxy_headers.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { Swept } from "../resources/sweep.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
-import { isRefusal } from "./optional_call.ts";
+import { isQuotaLow } from "./rate_limits.ts";
 import type { Reading } from "./sample.ts";
 
 /** A request's distinct inputs. */
@@ -35,10 +34,6 @@ export class SampleCalls {
     readonly charge: Charge,
     readonly isWanted: () => boolean,
   ) {}
-
-  get isRefused(): boolean {
-    return this.#head !== null && isRefusal(this.#head.status);
-  }
 
   /** Returns an answer for each input, or null if the call fails in any way. */
   async ask(indexes: readonly number[]): Promise<Reading[] | null> {
@@ -98,13 +93,4 @@ export class SampleCalls {
     sweep.add(watcher);
     return promise;
   }
-}
-
-/** Whether an answer says that more than a tenth of a rate limit is used. */
-function isQuotaLow(headers: readonly Header[]): boolean {
-  const valueOf = (name: string): number => Number(headerValue(headers, `x-ratelimit-${name}`));
-  return ["requests", "tokens"].some((unit) => {
-    const limit = valueOf(`limit-${unit}`);
-    return limit > 0 && valueOf(`remaining-${unit}`) < 0.9 * limit;
-  });
 }

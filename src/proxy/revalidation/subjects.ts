@@ -18,20 +18,23 @@ const scopeKeyOf = remembered((model: string, id: string): string => prefixOf(mo
 export function freshSinceMs(parts: CheckParts, request: CheckedRequest): number {
   const { api, version, revalidateMs } = request;
   if (revalidateMs === 0 && !embeds(api)) return 0;
-  const oldBeforeMs = revalidateMs > 0 ? Date.now() - revalidateMs : 0;
+  const oldBeforeMs = revalidateMs > 0 ? parts.clock.nowMs() - revalidateMs : 0;
   return Math.max(oldBeforeMs, parts.versions.marks.timeOf(version) + 1);
 }
 
 /** Returns the Unix time from which the request's entries are not audited. */
-export function unauditedSinceMs({ revalidateMs, directives }: CacheableRequest): number {
-  return revalidateMs === 0 || directives.onlyIfCached ? 0 : Date.now() - revalidateMs;
+export function unauditedSinceMs(
+  { clock }: CheckParts,
+  { revalidateMs, directives }: CacheableRequest,
+): number {
+  return revalidateMs === 0 || directives.onlyIfCached ? 0 : clock.nowMs() - revalidateMs;
 }
 
 export function gateOf(
-  { gates }: CheckParts,
+  { gates, clock }: CheckParts,
   { version, revalidateMs }: Omit<CheckedRequest, "api">,
 ): CheckGate {
-  return new CheckGate(gates, version.scope, revalidateMs);
+  return new CheckGate(gates, version.scope, revalidateMs, clock);
 }
 
 /**
@@ -55,14 +58,16 @@ export function parametersOf(
   return parameters;
 }
 
-/** Returns the checks of the entries that name this model. */
+/** Returns the checks of the entries that name this model, and once took it `modelMs`. */
 export function checksOf(
   parts: CheckParts,
   request: CheckedRequest,
   gate: CheckGate,
   parameters: string,
   named: string,
+  modelMs: number,
+  startedAtMs: number = parts.clock.nowMs(),
 ): Checks {
   const Kind = embeds(request.api) ? VectorChecks : AnswerChecks;
-  return new Kind(parts, request, gate, parameters, named);
+  return new Kind(parts, request, gate, parameters, named, modelMs, startedAtMs);
 }

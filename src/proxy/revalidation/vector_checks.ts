@@ -38,7 +38,7 @@ export class VectorChecks extends Checks {
       hasCompanions,
       sentAfterMs: departure.markedAtMs,
       lease: this.lease,
-      nowMs: Date.now(),
+      nowMs: this.parts.clock.nowMs(),
     };
     const [farthest] = compared.filter((it) => verdictOn(it, known, answer, retention) === null)
       .sort((a, b) => b.distance - a.distance);
@@ -46,7 +46,7 @@ export class VectorChecks extends Checks {
     const measured = at >= 0 && (hasCompanions || !audits.isPaused("measurements", subject))
       ? await measureNoise(calls, samples, at, answers[at].body, farthest.distance)
       : null;
-    const findings = await this.#apply({ ...answer, measured, nowMs: Date.now() });
+    const findings = await this.#apply({ ...answer, measured, nowMs: this.parts.clock.nowMs() });
     for (const { role, verdict } of findings) {
       if (role === "audit") statistics.add(model, "audits");
       if (verdict === "different") statistics.add(model, "mismatches");
@@ -92,9 +92,8 @@ export class VectorChecks extends Checks {
     return versions.marks.save(request, subject, marks);
   }
 
-  /** An index would keep the vectors of two models for good. */
-  protected isDoubtFirm(): boolean {
-    return true;
+  protected override get isNameConfirmed(): boolean {
+    return this.gate.hasPassed(this.named);
   }
 
   /** Up to 0.10.0, one record served for all the names in a subject's answers. */

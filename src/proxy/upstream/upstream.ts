@@ -12,6 +12,8 @@ export interface UpstreamRequest {
   readonly encodings?: string | undefined;
   /** Whether the request may have side effects, and so must not be sent twice. */
   readonly isUnrepeatable?: boolean;
+  /** The model that it names, if the proxy has read that. */
+  readonly model?: string | undefined;
   /** Whether its answer is only compared with cached entries. */
   readonly isAudit?: boolean;
   /** The client connection on which it has arrived. In another worker it is a copy, without methods. */
@@ -23,8 +25,9 @@ export function sentBy(
   { connection: sender, encodings }: Presence,
   { method, url, headers }: UpstreamRequest,
   isUnrepeatable: boolean,
+  model?: string,
 ): UpstreamRequest {
-  return { method, url, headers, encodings, isUnrepeatable, sender };
+  return { method, url, headers, encodings, isUnrepeatable, model, sender };
 }
 
 export interface AnswerHead {

@@ -7,7 +7,7 @@ import { choose, untilText } from "../../support/clients/dashboard_page.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
-import { EMBEDDINGS, proxyFlags, startProxy } from "../../support/proxy/proxy_client.ts";
+import { EMBEDDINGS, NO_AUDITS, proxyFlags, startProxy } from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
@@ -74,7 +74,7 @@ Deno.test("the Inference page shows the share saved and the cached answers", nee
   using _stopTicker = { [Symbol.dispose]: () => clearInterval(ticker) };
   using directory = new DataDirectory();
   const flags = [...directory.flags("always"), "--proxy-ttl", "1h", "--maxmemory", "64mb"];
-  await using setup = await startProxy({ clock, flags });
+  await using setup = await startProxy({ clock, flags: [...flags, ...NO_AUDITS] });
   const { model, proxy, server } = setup;
   await using browser = await TestBrowser.start();
   const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
@@ -97,7 +97,13 @@ Deno.test("the Inference page shows the share saved and the cached answers", nee
   assert.deepEqual(errors, []);
 
   await server.kill();
-  const again = [...proxyFlags(model.url), ...flags, "--http-port", String(server.httpPort)];
+  const again = [
+    ...proxyFlags(model.url),
+    ...NO_AUDITS,
+    ...flags,
+    "--http-port",
+    String(server.httpPort),
+  ];
   clock.advance(1000);
   await using restarted = await startServer({ clock, workers: 2, flags: again });
   using client = await connect(restarted.port);

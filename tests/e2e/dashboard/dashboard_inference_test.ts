@@ -6,7 +6,7 @@ import { rowsOf, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect, plain, type RespClient } from "../../support/clients/resp_client.ts";
 import { until } from "../../support/polling.ts";
-import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat, EMBEDDINGS, NO_AUDITS, startProxy } from "../../support/proxy/proxy_client.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 async function createAndQueryIndex(client: RespClient, name: string): Promise<void> {
@@ -90,7 +90,7 @@ Deno.test(
   "the Inference page shows the proxy's savings per model, also those before it was opened",
   needs("chromium"),
   async () => {
-    await using setup = await startProxy();
+    await using setup = await startProxy({ flags: [...NO_AUDITS] });
     const { proxy, server } = setup, request = chat("a", { model: "<b>m" });
     const release = setup.model.hold(), first = [1, 2].map(() => proxy.post(CHAT, request));
     await proxy.untilJoined(1);
@@ -116,7 +116,7 @@ Deno.test(
   "the Inference page counts a batch's inputs, and marks estimates",
   needs("chromium"),
   async () => {
-    await using setup = await startProxy();
+    await using setup = await startProxy({ flags: [...NO_AUDITS] });
     const { proxy, server, model } = setup;
     // 0, 4, 2 and 3 inputs are saved. The last batch repeats one.
     for (const texts of ["abcd", "abcde", "ab", "ffff"]) {

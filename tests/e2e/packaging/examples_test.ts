@@ -51,7 +51,7 @@ Deno.test("the TypeScript examples print what they saved", SHELL, async (t) => {
     assert.equal(await run("semantic_cache.ts"), output.replace("Saved 2", "Saved 4"));
   });
 
-  await t.step("embed_folder.ts computes only the edited paragraph again", async () => {
+  await t.step("embed_folder.ts computes the edited paragraph again, and one other", async () => {
     const folder = Deno.makeTempDirSync(), example = `embed_folder.ts "${folder}"`;
     try {
       Deno.writeTextFileSync(
@@ -61,7 +61,7 @@ Deno.test("the TypeScript examples print what they saved", SHELL, async (t) => {
       Deno.writeTextFileSync(`${folder}/b.txt`, "Title\n\nDraft\n");
       assert.equal(await run(example), "Saved 0 of 602 embeddings.\n");
       Deno.writeTextFileSync(`${folder}/b.txt`, "Title\n\nFinal\n");
-      assert.equal(await run(example), "Saved 601 of 602 embeddings.\n");
+      assert.equal(await run(example), "Saved 600 of 602 embeddings.\n");
     } finally {
       Deno.removeSync(folder, { recursive: true });
     }

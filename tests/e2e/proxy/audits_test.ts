@@ -69,18 +69,18 @@ Deno.test("an audit", async (t) => {
     },
 
     async "that gets a broken answer serves the cache, and pauses on all workers"() {
-      await storeAndCheck();
       const faults: MockModel["behave"][] = [
         (call) => sendJson(call, {}, 429),
         (call) => sendJson(call, { data: [] }),
         ({ response }) => response.write("{", () => response.destroy()),
       ];
-      for (const [i, fault] of faults.entries()) {
+      for (const fault of faults) {
+        model.reset();
+        await storeAndCheck();
         model.behave = fault;
         assert.equal(await embed(proxy, MANY), `hit${" 1".repeat(16)}`);
         const outcomes = await Promise.all([...LETTERS].map((letter) => embed(proxy, letter)));
-        assert.deepEqual([new Set(outcomes), model.calls.length], [new Set(["hit 1"]), i + 1]);
-        clock.advance(120_000);
+        assert.deepEqual([new Set(outcomes), model.calls.length], [new Set(["hit 1"]), 1]);
       }
     },
 

@@ -4,14 +4,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../support/polling.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
 import { embeddingAnswer, inputsOf } from "../../support/proxy/model_answers.ts";
-import { EMBEDDINGS, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+import { EMBEDDINGS, NO_AUDITS, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
 import { SEED } from "../../support/seed.ts";
 import { randomFrom } from "../../support/store/store_access.ts";
 
 const BATCHES = Number(Deno.env.get("MAYFLY_PROXY_BATCHES") ?? 200);
 
 Deno.test("the proxy caches embeddings per input", async (t) => {
-  await using setup = await startProxy();
+  await using setup = await startProxy({ flags: [...NO_AUDITS] });
   const { model, proxy } = setup;
   const sent = () => model.calls.map(({ json }) => json.input);
   /** Also checks the vectors and their order. */

@@ -8,6 +8,7 @@ import {
   chat,
   EMBEDDINGS,
   keyOf,
+  NO_AUDITS,
   ProxyClient,
   proxyFlags,
   proxySteps,
@@ -26,7 +27,9 @@ function tokensSaved({ headers }: Received): string | null {
 }
 
 Deno.test("with --proxy-hit-usage zero", async (t) => {
-  await using setup = await startProxy({ flags: [...ZERO, "--proxy-cache-path", "/infer"] });
+  await using setup = await startProxy({
+    flags: [...NO_AUDITS, ...ZERO, "--proxy-cache-path", "/infer"],
+  });
   const { model, proxy } = setup;
   await proxySteps(t, setup, {
     async "a hit reports no tokens, streamed or not, and still counts as saved"() {
@@ -123,7 +126,12 @@ Deno.test("the setting decides a hit's usage, whichever stored the entry", async
   using directory = new DataDirectory();
   const found = [];
   for (const setting of [ZERO, [], ZERO]) {
-    const flags = [...proxyFlags(model.url), ...directory.flags("interval"), ...setting];
+    const flags = [
+      ...proxyFlags(model.url),
+      ...NO_AUDITS,
+      ...directory.flags("interval"),
+      ...setting,
+    ];
     await using server = await startServer({ workers: 1, flags });
     const answer = await (await ProxyClient.of(server)).post(CHAT, chat("a"));
     found.push([answer.cache, JSON.parse(answer.text).usage.total_tokens, tokensSaved(answer)]);

@@ -1,7 +1,6 @@
 // suite: long
 // The leases of answers on real servers: with several workers, streams, departures and a cluster.
 import assert from "node:assert/strict";
-import { setTimeout as sleep } from "node:timers/promises";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, MockModel, sendJson } from "../../support/proxy/mock_model.ts";
@@ -9,7 +8,6 @@ import { answerEvents } from "../../support/proxy/model_answers.ts";
 import {
   CHAT,
   chat,
-  EMBEDDINGS,
   NO_AUDITS,
   ProxyClient,
   proxyFlags,
@@ -22,7 +20,9 @@ import { NodeGroup } from "../../support/servers/node_group.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const HOUR_MS = 3_600_000;
-const PROMPTS = Array.from({ length: 12 }, (_, i) => `prompt ${i}`);
+const PROMPTS = Array.from({ length: 40 }, (_, i) => `prompt ${i}`);
+/** It makes an answer so long that one match grants a lease. */
+const LONG = " and so on".repeat(20);
 
 Deno.test("old answers hit only under a lease, on all workers", async (t) => {
   using clock = new ServerClock();
@@ -36,7 +36,7 @@ Deno.test("old answers hit only under a lease, on all workers", async (t) => {
     Promise.all(PROMPTS.map((prompt) => proxy.post(CHAT, requestOf(prompt, stream))));
   const storeOld = async (stream: boolean = false): Promise<void> => {
     stepCount++;
-    model.wordsOf = () => ["old ", "weights"];
+    model.wordsOf = () => ["old ", "weights", LONG];
     await askAll(stream);
     clock.advance(HOUR_MS);
     model.calls = [];
@@ -53,7 +53,7 @@ Deno.test("old answers hit only under a lease, on all workers", async (t) => {
       await storeOld(true);
       const { promise, resolve } = Promise.withResolvers<void>();
       model.behave = async ({ response }) => {
-        const events = answerEvents("chat/completions", "other", ["old", " weights"]);
+        const events = answerEvents("chat/completions", "other", ["old", " weights", LONG]);
         const at = events.findIndex((event) => event.includes("old")) + 1;
         response.writeHead(200, EVENT_HEADERS).write(events.slice(0, at).join(""));
         await promise;
@@ -66,34 +66,28 @@ Deno.test("old answers hit only under a lease, on all workers", async (t) => {
       assert.equal(model.calls.length, 1);
     },
 
-    async "a stream that breaks before its first token leaves its client the cached one"() {
-      await storeOld(true);
-      model.behave = async ({ response }) => {
-        response.writeHead(200, EVENT_HEADERS).write(": waiting\n\n");
-        await sleep(400);
-        response.destroy();
-      };
-      for (const { cache, text, isCut } of await askAll(true)) {
-        assert.deepEqual([cache, text.includes("weights"), isCut], ["hit", true, false]);
+    async "the workers count the matches of short answers together"() {
+      stepCount++;
+      model.wordsOf = () => ["B"];
+      for (const prompt of PROMPTS) await proxy.post(CHAT, requestOf(prompt));
+      clock.advance(HOUR_MS);
+      await Promise.all(PROMPTS.slice(0, 31).map((it) => proxy.post(CHAT, requestOf(it))));
+      assert.match((await proxy.post(CHAT, requestOf(PROMPTS[31]))).cache, /^fwd=miss/);
+      for (const prompt of PROMPTS.slice(32)) {
+        assert.equal((await proxy.post(CHAT, requestOf(prompt))).cache, "hit");
       }
     },
 
-    async "clients that give up on a hung model before 10 s hit afterwards"() {
-      await storeOld();
-      const requests = [[CHAT, requestOf(PROMPTS[0])], [EMBEDDINGS, {
-        input: ["a", "b"],
-      }]] as const;
-      await proxy.post(...requests[1]);
-      clock.advance(HOUR_MS);
-      const release = model.hold();
-      await Promise.all(requests.map(async ([path, body]) => {
-        const attempt = (): Promise<string> =>
-          proxy.open(path, body, {}, AbortSignal.timeout(3000)).then(received)
-            .then(({ cache }) => cache, () => "timeout");
-        assert.equal(await attempt(), "timeout");
-        await until("a hit", attempt, (cache) => cache === "hit");
-      }));
-      release();
+    async "a broken connection gives a 502, or with stale-if-error the cached stream"() {
+      await storeOld(true);
+      model.behave = ({ response }) => response.destroy();
+      for (const { status, text } of await askAll(true)) {
+        assert.deepEqual([status, text.includes("--proxy-stale-if-error")], [502, true]);
+      }
+      const stale = { "cache-control": "stale-if-error=3600" };
+      const { cache, text } = await proxy.post(CHAT, requestOf(PROMPTS[0], true), stale);
+      assert.deepEqual([cache, text.includes("weights")], ["hit; detail=stale-if-error", true]);
+      assert.equal(await proxy.metric("mayfly_proxy_stale_hits_total"), 1);
     },
 
     async "a 401 on one worker ends the key's hits on all"() {
@@ -102,7 +96,7 @@ Deno.test("old answers hit only under a lease, on all workers", async (t) => {
       model.behave = (call) => sendJson(call, { error: "revoked" }, 401);
       assert.equal((await proxy.post("/v1/files", {})).status, 401);
       for (const { status } of await askAll()) assert.equal(status, 401);
-      assert.equal(await proxy.metric("mayfly_proxy_bypassed_requests_total", "revoked"), 12);
+      assert.equal(await proxy.metric("mayfly_proxy_bypassed_requests_total", "revoked"), 40);
     },
   });
 });
@@ -114,7 +108,7 @@ Deno.test("a cluster's nodes share a lease, and the end of one", needs("nats-ser
   const [first, second] = await Promise.all((await group.addPair(...flags)).map(ProxyClient.of));
   const ask = (proxy: ProxyClient, prompt: string): Promise<Received> =>
     proxy.post(CHAT, chat(prompt));
-  model.wordsOf = () => ["old"];
+  model.wordsOf = () => ["old", LONG];
   for (const prompt of PROMPTS) await ask(first, prompt);
   await second.post("/update_weights_from_disk", {});
   assert.match((await ask(first, PROMPTS[0])).cache, /^fwd=miss/);

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { LIST_APIS, overlapSteps, ROW_FLAGS, serveList } from "../../support/proxy/list_apis.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
-import { keyOf, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+import { keyOf, NO_AUDITS, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const { cohere, gemini, kserve, mlflow, ollama, tei } = LIST_APIS;
 
 Deno.test("the proxy caches lists per input", async (t) => {
-  await using setup = await startProxy({ flags: ROW_FLAGS });
+  await using setup = await startProxy({ flags: [...ROW_FLAGS, ...NO_AUDITS] });
   const { model, proxy } = setup;
   await proxySteps(t, setup, {
     ...overlapSteps(setup, 24),

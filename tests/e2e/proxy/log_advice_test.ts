@@ -9,6 +9,7 @@ import {
   CHAT,
   chat,
   EMBEDDINGS,
+  NO_AUDITS,
   ProxyClient,
   proxyFlags,
   received,
@@ -21,7 +22,7 @@ Deno.test("a higher memory limit keeps the paused readers that were disconnected
   const audio = new Uint8Array(8 * 2 ** 20);
   const run = async (limit: string): Promise<{ isAnyCut: boolean; log: string }> => {
     const flags = ["--memory-limit", limit, "--maxmemory", "128mb", "--proxy-cache-path", "/audio"];
-    await using setup = await startProxy({ workers: 1, flags });
+    await using setup = await startProxy({ workers: 1, flags: [...flags, ...NO_AUDITS] });
     const { model, proxy, server } = setup;
     model.behave = ({ response }) =>
       response.writeHead(200, { "content-length": audio.length }).end(audio);
@@ -55,7 +56,7 @@ Deno.test("removing a repeated /v1 from either side ends the 404", async () => {
 });
 
 Deno.test("the advised DELPREFIX removes the old outputs of only that model", async () => {
-  await using setup = await startProxy({ workers: 1 });
+  await using setup = await startProxy({ flags: [...NO_AUDITS], workers: 1 });
   const { model, proxy, server } = setup;
   const embed = async (name: string, ...input: string[]): Promise<string> =>
     (await proxy.post(EMBEDDINGS, { model: name, input })).cache;
@@ -75,7 +76,10 @@ Deno.test("the advised DELPREFIX removes the old outputs of only that model", as
 Deno.test("a new version retires the answers that an invalid record has let hit again", async () => {
   using data = new DataDirectory();
   await using model = await MockModel.start();
-  const options = { workers: 1, flags: [...proxyFlags(model.url), ...data.flags("always")] };
+  const options = {
+    workers: 1,
+    flags: [...proxyFlags(model.url), ...NO_AUDITS, ...data.flags("always")],
+  };
   {
     await using server = await startServer(options);
     const proxy = await ProxyClient.of(server);

@@ -303,7 +303,7 @@ Deno.test("the proxy does no harm", async (t) => {
         model: "m",
         data: texts.map((label) => Array(label === "a" ? 2 : 3).fill({ label, score: 0.9 })),
       });
-      for (const [ending, calls] of [["/rows", ["b"]], ["/classify", ["b", "a", "ab"]]] as const) {
+      for (const [ending, calls] of [["/rows", ["ab"]], ["/classify", ["b", "a", "ab"]]] as const) {
         await prove(route, ending);
         serve(route);
         for (let i = 0; i < 3; i++) {

@@ -8,6 +8,7 @@ import {
   CHAT,
   chat,
   EMBEDDINGS,
+  NO_AUDITS,
   proxySteps,
   startProxy,
 } from "../../support/proxy/proxy_client.ts";
@@ -15,12 +16,15 @@ import {
 const BATCHES = Number(Deno.env.get("MAYFLY_PROXY_BATCHES") ?? 300);
 
 Deno.test("many random batches for each list API", async (t) => {
-  await using setup = await startProxy({ flags: ROW_FLAGS });
+  await using setup = await startProxy({ flags: [...ROW_FLAGS, ...NO_AUDITS] });
   await proxySteps(t, setup, overlapSteps(setup, BATCHES));
 });
 
 Deno.test("answers above a worker's share of the buffers are stored", async () => {
-  await using setup = await startProxy({ workers: 12, flags: ["--maxmemory", "512mb"] });
+  await using setup = await startProxy({
+    workers: 12,
+    flags: [...NO_AUDITS, "--maxmemory", "512mb"],
+  });
   const { model, proxy } = setup, input = Array.from({ length: 1000 }, (_, i) => `${i}`);
   const data = input.map((_, index) => ({ index, embedding: "B".repeat(26_000) }));
   const cases = [

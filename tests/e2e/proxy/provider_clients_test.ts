@@ -9,7 +9,7 @@ import { vectorOf } from "../../support/proxy/model_answers.ts";
 import { answerAsProvider } from "../../support/proxy/provider_mocks.ts";
 import { embeddedText } from "../../support/proxy/providers/gemini_routes.ts";
 import { FAILING_MODEL } from "../../support/proxy/providers/ollama_routes.ts";
-import { proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
+import { NO_AUDITS, proxySteps, startProxy } from "../../support/proxy/proxy_client.ts";
 
 const CHAT = { model: "m", messages: [{ role: "user" as const, content: "a" }] };
 const PROMPT = { model: "m", prompt: "a" }, CONTENTS = { model: "m", contents: "a" };
@@ -75,7 +75,7 @@ function withoutHeaders(result: unknown): string {
 }
 
 Deno.test("the providers' clients get the direct answers from the cache", async (t) => {
-  await using setup = await startProxy({ flags: ["--proxy-cache-sampled"] });
+  await using setup = await startProxy({ flags: [...NO_AUDITS, "--proxy-cache-sampled"] });
   const { model, proxy } = setup;
   const direct = createClients(model.url), proxied = createClients(proxy.url);
   const step = (name: string, run: () => Promise<void>) =>

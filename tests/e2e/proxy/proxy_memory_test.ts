@@ -5,7 +5,14 @@ import { needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { EVENT_HEADERS, sendJson } from "../../support/proxy/mock_model.ts";
 import { answerEvents, embeddingAnswer, wholeAnswer } from "../../support/proxy/model_answers.ts";
-import { CHAT, chat, EMBEDDINGS, received, startProxy } from "../../support/proxy/proxy_client.ts";
+import {
+  CHAT,
+  chat,
+  EMBEDDINGS,
+  NO_AUDITS,
+  received,
+  startProxy,
+} from "../../support/proxy/proxy_client.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { anonymousPeakMib, resetPeak, statusMib } from "../../support/servers/process_memory.ts";
 
@@ -22,7 +29,7 @@ Deno.test(
   async (t) => {
     await using setup = await startProxy({
       workers: WORKERS,
-      flags: ["--maxmemory", `${MAXMEMORY_MIB}mb`],
+      flags: [...NO_AUDITS, "--maxmemory", `${MAXMEMORY_MIB}mb`],
     });
     const { model, proxy, server } = setup;
     const loads: Record<string, () => Promise<void>> = {
@@ -106,7 +113,10 @@ Deno.test(
 );
 
 Deno.test("slow readers that hold more than the proxy's buffers cause no model call", async () => {
-  await using setup = await startProxy({ workers: 1, flags: ["--memory-limit", "4gb"] });
+  await using setup = await startProxy({
+    workers: 1,
+    flags: [...NO_AUDITS, "--memory-limit", "4gb"],
+  });
   const { model, proxy } = setup, short = await proxy.post(CHAT, chat("short"));
   model.behave = (call) =>
     sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(30 * MIB)]));
@@ -122,7 +132,10 @@ Deno.test("slow readers that hold more than the proxy's buffers cause no model c
 });
 
 Deno.test("hits are served while running calls fill the proxy's buffers", async () => {
-  await using setup = await startProxy({ workers: 1, flags: ["--memory-limit", "256mb"] });
+  await using setup = await startProxy({
+    workers: 1,
+    flags: [...NO_AUDITS, "--memory-limit", "256mb"],
+  });
   const { model, proxy } = setup;
   await proxy.post(CHAT, chat("short"));
   model.behave = (call) => sendJson(call, wholeAnswer("chat/completions", "id", ["x".repeat(MIB)]));
@@ -147,7 +160,7 @@ Deno.test("hits are served while running calls fill the proxy's buffers", async 
 Deno.test("bulk embedding fits a small container, and is cached", needsLinux("/proc"), async () => {
   using data = new DataDirectory();
   const flags = [...data.flags("interval"), "--memory-limit", "256mb", "--maxmemory", "0"];
-  await using setup = await startProxy({ workers: 1, flags });
+  await using setup = await startProxy({ workers: 1, flags: [...flags, ...NO_AUDITS] });
   const { model, proxy, server } = setup, embedding = "B".repeat(8192);
   const answer = JSON.stringify({ data: times(1000, (index) => ({ index, embedding })) });
   model.behave = ({ response }) => response.end(answer);
@@ -170,7 +183,7 @@ Deno.test("bulk embedding fits a small container, and is cached", needsLinux("/p
 Deno.test("concurrent batches beyond a small container's buffers send only new inputs", async () => {
   await using setup = await startProxy({
     workers: 1,
-    flags: ["--memory-limit", "256mb", "--maxmemory", "128mb"],
+    flags: [...NO_AUDITS, "--memory-limit", "256mb", "--maxmemory", "128mb"],
   });
   const { model, proxy } = setup, fields = { dimensions: 1536, encoding_format: "base64" };
   const embedAll = (version: number) =>

@@ -48,7 +48,11 @@ Deno.test("the proxy handles the traffic of real providers and clients", async (
           dataOf(all),
         ]);
       }
-      assert.deepEqual(model.calls.map(({ json }) => `${json.input}`), ["1", "0,NaN,2", "0,NaN"]);
+      assert.deepEqual(model.calls.map(({ json }) => `${json.input}`), [
+        "1",
+        "1,0,NaN,2",
+        "1,0,NaN",
+      ]);
       assert.equal((await embed(all, { output_dtype: "int8" })).cache, STORED);
     },
 

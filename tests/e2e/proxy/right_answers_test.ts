@@ -13,6 +13,7 @@ import {
   CHAT,
   chat,
   EMBEDDINGS,
+  NO_AUDITS,
   proxySteps,
   received,
   startProxy,
@@ -21,7 +22,7 @@ import {
 const RESPONSES = "/v1/responses", OPT_IN = { "cache-control": "max-age=60" };
 
 Deno.test("the proxy stores only right answers", async (t) => {
-  await using setup = await startProxy();
+  await using setup = await startProxy({ flags: [...NO_AUDITS] });
   const { model, proxy, server } = setup;
   const logCount = (text: string) => server.output().stderr.split(text).length - 1;
   const embed = async (input: string[], headers = {}) => {

@@ -9,6 +9,7 @@ import {
   CHAT,
   chat,
   EMBEDDINGS,
+  NO_AUDITS,
   ProxyClient,
   proxyFlags,
 } from "../../support/proxy/proxy_client.ts";
@@ -21,7 +22,8 @@ import {
 
 const STORED = "fwd=miss; stored";
 
-const flagsFor = ({ url }: MockModel) => [...proxyFlags(url), "--cluster-forward", "yes"];
+const FLAGS = [...NO_AUDITS, "--cluster-forward", "yes"];
+const flagsFor = ({ url }: MockModel) => [...proxyFlags(url), ...FLAGS];
 
 /** Checks the vectors of a batch, and returns its cache status. */
 async function embed(

@@ -13,6 +13,8 @@ export class VersionedModel {
   weights = 1;
   /** Whether answers name the weights, instead of repeating the requested model. */
   namesVersion = false;
+  /** It follows the number in each chat answer. */
+  padding = "";
   fingerprint = (): string => `fp_${Math.random()}`;
   /** The Authorization header that it demands. */
   password: string | null = null;
@@ -63,7 +65,8 @@ export class VersionedModel {
     if (path === "/v1/embeddings") {
       return [200, { model, data: embeddings.map((embedding, index) => ({ index, embedding })) }];
     }
-    const choices = [{ message: { content: `[${weights},0.5]` }, finish_reason: "stop" }];
+    const content = `[${weights},0.5]${this.padding}`;
+    const choices = [{ message: { content }, finish_reason: "stop" }];
     return [200, { model, system_fingerprint: this.fingerprint(), choices }];
   }
 }

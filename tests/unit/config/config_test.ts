@@ -103,6 +103,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyConnectTimeoutMs: 10_000,
     proxyTtlMs: null,
     proxyRevalidateMs: null,
+    proxyStaleIfErrorMs: 0,
     proxyCachesSampled: false,
     proxyCachePaths: [],
     proxyIgnoredHeaders: [],

@@ -71,16 +71,16 @@ for (const kind of [CHAT, STREAM, RERANK, LISTED, ROWS, CLASSES]) {
     assert.equal((await t.ask([ALL[30]])).status, 503);
   });
 
-  Deno.test(`a model of ${kind.name} that never repeats itself keeps a lease for five minutes`, async () => {
+  Deno.test(`a model of ${kind.name} that never repeats itself gets a lease of one period`, async () => {
     using t = new Traffic(kind);
     t.noise = 1;
     await t.job(ALL);
     await t.job(ALL, 1);
     await t.pause(400);
     await t.job([FIRST, FIRST, SECOND], 1);
-    await t.pause(270);
+    await t.pause(55);
     assert.equal((await t.ask([ALL[20]])).cache, "hit");
-    await t.pause(60);
+    await t.pause(26);
     assert.equal((await t.ask([ALL[21]])).cache, "miss");
   });
 }
@@ -105,31 +105,18 @@ Deno.test("a swap without earlier hits costs one call more than a direct connect
   assert.deepEqual([countOf(await t.job(all), 1), t.calls.length], [0, 101]);
 });
 
-Deno.test("one odd answer costs 24 checks, and hits if the model fails meanwhile", async () => {
+Deno.test("one odd answer costs 100 checks", async () => {
   using t = new Traffic(CHAT, 1, "--proxy-audit-share", "0");
+  const all = inputs(0, 120);
   t.weightsOf = (input) => input === FIRST ? 9 : 1;
-  await t.job(ALL);
-  await t.job(ALL);
+  await t.job(all);
+  await t.job(all);
   t.weightsOf = () => 1;
   await t.pause(61);
   await t.ask([FIRST]);
-  t.model.status = 500;
-  assert.equal((await t.ask([SECOND])).cache, "hit");
-  t.model.status = 200;
-  await t.pause(21);
-  await t.job(ALL.slice(1));
-  assert.equal(t.calls.length, 24);
-});
-
-Deno.test("after two votes for a change, an outage brings no old answer back", async () => {
-  using t = new Traffic(CHAT);
-  await t.job(ALL);
-  await t.job(ALL);
-  t.model.weights = 2;
-  await t.pause(61);
-  await t.job([FIRST, SECOND]);
-  t.model.status = 429;
-  assert.equal((await t.ask([ALL[2]])).status, 429);
+  await t.pause(1);
+  await t.job(all.slice(1));
+  assert.equal(t.calls.length, 100);
 });
 
 for (const kind of [CHAT, ROWS]) {
@@ -186,18 +173,13 @@ Deno.test("a binary answer is not compared, but misses after an update of its se
   }
 });
 
-Deno.test("a check whose answer reports an error, or has no output, serves the entry", async () => {
-  for (
-    const [kind, broken] of [[CHAT, '{"error":"busy"}'], [
-      STREAM,
-      'data: {"error":"busy"}\n\n',
-    ]] as const
-  ) {
+Deno.test("a check whose answer reports an error relays it, and grants no lease", async () => {
+  const errors = [[CHAT, '{"error":"busy"}'], [STREAM, 'data: {"error":"busy"}\n\n']] as const;
+  for (const [kind, broken] of errors) {
     using t = new Traffic(kind);
-    await t.ask([FIRST]);
+    await t.job([FIRST, SECOND]);
     await t.pause(61);
     t.answerWith(() => broken);
-    const { cache, weights } = await t.ask([FIRST]);
-    assert.deepEqual([cache, weights], ["hit", [1]]);
+    assert.deepEqual((await t.job([FIRST, SECOND])).map(({ text }) => text), [broken, broken]);
   }
 });

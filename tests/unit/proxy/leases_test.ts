@@ -3,47 +3,36 @@
 import assert from "node:assert/strict";
 import {
   CHAT,
+  FLAGS,
   inputs,
+  type Kind,
   KINDS,
   type Reply,
   Traffic,
   VECTOR,
-  VECTORS,
+  weightsOf,
 } from "../../support/proxy/simulation/leased_traffic.ts";
 
-const ALL = inputs(0, 20);
-const [FIRST, SECOND, THIRD] = ALL;
+const ALL = inputs(0, 40);
+const [FIRST, SECOND] = ALL;
 
-function weightsOf(replies: readonly Reply[]): number[] {
-  return [...new Set(replies.flatMap(({ weights }) => weights))];
-}
-
-/** Returns traffic whose entries have each hit once, and which draws no audit. */
-async function startWarm(...args: ConstructorParameters<typeof Traffic>): Promise<Traffic> {
-  const traffic = new Traffic(...args);
-  traffic.random = () => 0.5;
-  await traffic.job(ALL);
-  await traffic.job(ALL);
-  return traffic;
+function startWarm(kind: Kind, ...flags: string[]): Promise<Traffic> {
+  return Traffic.warm(kind, ALL, ...flags);
 }
 
 for (const kind of KINDS) {
   const test = (title: string, run: () => Promise<void>): void =>
     Deno.test(`${title}, for ${kind.name}`, run);
 
-  test("one check after a pause covers later entries for a minute, also after a restart", async () => {
+  test("the checks after a pause cover later entries for a minute, also after a restart", async () => {
     using t = await startWarm(kind);
     await t.pause(58);
     assert.equal((await t.ask([FIRST])).cache, "hit");
     await t.pause(25);
-    assert.equal((await t.ask([FIRST])).cache, "miss");
+    await t.job(ALL, 1);
+    assert.deepEqual(t.calls.flat(), ALL.slice(0, t.matchCount));
     await t.pause(58);
-    t.restart(
-      "--proxy-cache-rows",
-      "/invocations input=predictions",
-      "--proxy-cache-path",
-      "/predict",
-    );
+    t.restart(...FLAGS);
     assert.deepEqual([weightsOf(await t.job(ALL)), t.calls], [[1], []]);
     await t.pause(25);
     assert.equal((await t.ask([SECOND])).cache, "miss");
@@ -81,25 +70,15 @@ for (const kind of KINDS) {
     assert.equal(t.calls.length, 3);
   });
 
-  test("after a pause, others wait for one check for up to 2 s", async () => {
-    for (const [delayMs, callCount, waitedMs] of [[1500, 1, 1500], [5000, 3, 7000]]) {
-      using t = await startWarm(kind);
-      await t.pause(61);
-      t.delayMs = delayMs;
-      const replies = await t.finish(Promise.all([FIRST, SECOND, THIRD].map((it) => t.send([it]))));
-      assert.equal(t.calls.length, callCount);
-      assert.equal(Math.floor(replies[2].waitedMs / 500) * 500, waitedMs);
-    }
-  });
-
-  test("a job that runs newest first waits for three checks", async () => {
+  test("a job that runs newest first waits for three checks that pass", async () => {
     using t = new Traffic(kind);
     const all = inputs(0, 200);
     await t.job(all, 2);
     await t.pause(7200);
     const replies = await t.job(all.toReversed(), 2);
-    assert.equal(replies.filter(({ cache }) => cache !== "hit").length, 3);
-    assert.ok(t.sentCount <= 12, `${t.sentCount}`);
+    const earlierCount = kind.isBatch && kind.isShort ? 15 : t.matchCount - 1;
+    assert.equal(replies.filter(({ cache }) => cache !== "hit").length, earlierCount + 3);
+    assert.ok(t.sentCount <= t.matchCount + 11, `${t.sentCount}`);
   });
 
   test("a match of a later entry does not cover one from before a swap", async () => {
@@ -112,41 +91,52 @@ for (const kind of KINDS) {
     assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
   });
 
-  test("entries hit while the model fails, and its successor is noticed", async () => {
-    for (const status of [0, 404, 408, 429, 500]) {
+  test("after a pause, requests get the model's error, and then its successor's answers", async () => {
+    for (const status of [0, 404, 408, 429, 503]) {
       using t = await startWarm(kind);
       t.model.status = status;
-      await t.pause(7200);
-      const replies = await t.stream(ALL, 100, 1);
-      assert.ok(replies.every(({ cache, weights }) => cache === "hit" && weights[0] === 1));
-      assert.ok(t.calls.length <= 11, `${t.calls.length}`);
+      await t.pause(61);
+      const replies = await t.stream(ALL, 10, 1);
+      assert.deepEqual([...new Set(replies.map((it) => it.status))], [status || 502]);
+      assert.equal(t.calls.length, 10);
       Object.assign(t.model, { status: 200, weights: 2 });
-      await t.stream(ALL, 12, 1);
       assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
     }
   });
 
-  test("a model that hangs delays only the hits of its first 10 s", async () => {
+  test("a request waits for a slow model's answer", async () => {
     using t = await startWarm(kind);
     await t.pause(61);
-    t.delayMs = 1e9;
-    const replies = await t.stream(ALL, 200, 1);
-    assert.ok(replies.every(({ cache, weights }) => cache === "hit" && weights[0] === 1));
-    assert.ok(replies.every(({ waitedMs }, i) => waitedMs <= Math.max(1000, 11_000 - 1000 * i)));
-    assert.ok(t.calls.length <= 15, `${t.calls.length}`);
+    t.delayMs = 40_000;
+    t.model.weights = 2;
+    const replies = Promise.all([t.send([FIRST]), t.send([SECOND])]);
+    await t.pause(42);
+    assert.deepEqual(weightsOf(await t.finish(replies)), [2]);
   });
 
-  test("a slow check finishes without its client, and counts", async () => {
-    for (const weights of [1, 2]) {
+  test("a failed renewal is tried again, and extends nothing", async () => {
+    for (const outageS of [10, 30]) {
       using t = await startWarm(kind);
-      await t.pause(61);
-      t.delayMs = 40_000;
-      t.model.weights = weights;
-      assert.deepEqual((await t.ask([FIRST])).weights, [1]);
-      t.delayMs = 0;
-      for (let second = 0; second < 32; second++) await t.pause(1);
-      const reply = await t.ask([SECOND]);
-      assert.deepEqual([reply.cache, reply.weights], [weights === 1 ? "hit" : "miss", [weights]]);
+      await t.stream(ALL, 59, 1);
+      t.model.status = 503;
+      const replies = await t.stream(ALL, outageS, 1);
+      t.model.status = 200;
+      replies.push(...await t.stream(ALL, 30 - outageS, 1));
+      const hitCount = replies.filter(({ cache }) => cache === "hit").length;
+      assert.ok(outageS === 10 ? hitCount === 30 : hitCount >= 20 && hitCount <= 22, `${hitCount}`);
+    }
+  });
+
+  test("a lease and entries that are dated in the future have lapsed", async () => {
+    for (const pauseS of [0, 7200]) {
+      using t = await startWarm(kind);
+      await t.pause(pauseS);
+      await t.job(ALL);
+      t.setBackMs = 3_600_000;
+      t.model.weights = 2;
+      assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
+      await t.pause(0);
+      assert.ok((await t.job(ALL)).every(({ cache }) => cache === "hit"));
     }
   });
 
@@ -176,14 +166,15 @@ for (const kind of KINDS) {
     assert.deepEqual(t.log.filter((line) => /doubt|retired/.test(line)), []);
   });
 
-  test("a router's models each cost one check", async () => {
+  test("a router's models each get a lease", async () => {
     using t = new Traffic(kind);
     t.random = () => 0.5;
     t.nameOf = (input) => `m${Number(input.slice(1)) % 2}`;
-    await t.job(ALL, 1);
+    const all = inputs(0, 120);
+    await t.job(all, 1);
     await t.pause(61);
-    await t.job(ALL, 1);
-    assert.deepEqual(t.calls, [[FIRST], [SECOND]]);
+    await t.job(all, 1);
+    assert.equal(t.calls.length, 2 * t.matchCount);
   });
 
   test("an update of the server's weights ends even the youngest lease", async () => {
@@ -197,7 +188,8 @@ for (const kind of KINDS) {
       using t = await startWarm(kind);
       await t.post({}, {}, path);
       await t.pause(0);
-      assert.deepEqual([weightsOf(await t.job(ALL, 1)), t.calls], [[1], [[FIRST]]]);
+      assert.deepEqual(weightsOf(await t.job(ALL, 1)), [1]);
+      assert.deepEqual(t.calls.flat(), ALL.slice(0, t.matchCount));
       t.model.weights = 2;
       await t.post({}, {}, path);
       assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
@@ -221,6 +213,24 @@ for (const kind of KINDS) {
     assert.deepEqual([cached.cache, cached.weights], ["hit", [1]]);
   });
 
+  test("a 403 ends its key's hits for that model until a request succeeds", async () => {
+    using t = new Traffic(kind);
+    const aged = { authorization: "a", "cache-control": "max-age=86400" };
+    const askOther = (): Promise<string> =>
+      t.post({ ...t.bodyFor([FIRST]), model: "n" }, aged, kind.path.replace("/m:", "/n:"));
+    await askOther();
+    await t.ask([FIRST], aged);
+    await t.ask([FIRST], { authorization: "b" });
+    t.statuses.set("a", 403);
+    await t.ask([SECOND], { authorization: "a", "cache-control": "no-store" });
+    assert.equal((await t.ask([FIRST], aged)).status, 403);
+    assert.match(await askOther(), /^hit/);
+    assert.equal((await t.ask([FIRST], { authorization: "b" })).cache, "hit");
+    t.statuses.clear();
+    const replies = await t.job([FIRST, FIRST], 1, aged);
+    assert.deepEqual(replies.map(({ cache }) => cache), ["bypass", "hit"]);
+  });
+
   test("a chosen age is kept, apart from the daily check of vectors", async () => {
     const choices: [flags: string[], control: string, isChecked: boolean][] = [
       [[], "max-age=900000", true],
@@ -230,7 +240,7 @@ for (const kind of KINDS) {
       [["--proxy-revalidate", "0"], "", false],
     ];
     for (const [flags, control, isChecked] of choices) {
-      using t = await startWarm(kind, 1, ...flags);
+      using t = await startWarm(kind, ...flags);
       const headers = { "cache-control": control };
       t.random = () => 0;
       await t.pause(23 * 3600);
@@ -272,27 +282,6 @@ Deno.test("a sampled answer is never compared, but its model's others are", asyn
   assert.deepEqual((await t.ask([FIRST], {}, { temperature: 1 })).weights, [1]);
 });
 
-Deno.test("a batch with a new input gets no old vector from a model that has just come back", async () => {
-  using t = await startWarm(VECTORS);
-  t.model.status = 503;
-  await t.pause(61);
-  assert.equal((await t.ask(ALL)).cache, "hit");
-  Object.assign(t.model, { status: 200, weights: 2 });
-  assert.deepEqual(weightsOf([await t.ask([...ALL, "new"])]), [2]);
-});
-
-Deno.test("an outage does not excuse the vectors from before an update of their server", async () => {
-  using t = await startWarm(VECTORS);
-  await t.post({}, {}, "/update_weights_from_disk");
-  t.model.status = 503;
-  assert.equal((await t.ask(ALL)).status, 503);
-  t.model.status = 200;
-  await t.ask(ALL);
-  t.model.status = 503;
-  await t.pause(7200);
-  assert.equal((await t.ask(ALL)).cache, "hit");
-});
-
 Deno.test("a flood of hits gets a burst of audits, and then one a second", async () => {
   using t = await startWarm(CHAT);
   await t.pause(61);
@@ -303,28 +292,15 @@ Deno.test("a flood of hits gets a burst of audits, and then one a second", async
   assert.equal(t.calls.length, 24);
 });
 
-Deno.test("hits continue, and a swap is noticed, while the store serves only entries", async () => {
+Deno.test("steady hits continue, and a swap is noticed, while the store serves only entries", async () => {
   using t = await startWarm(CHAT);
   t.store.isDown = (key) => key.endsWith(":checks");
   t.store.claim = (keys) => Promise.resolve(keys.map(() => "failed"));
-  await t.pause(61);
   const replies = await t.stream(ALL, 200, 1);
   assert.ok(replies.every(({ cache }) => cache === "hit"));
   t.model.weights = 2;
   await t.stream(ALL, 85, 1);
   assert.deepEqual(weightsOf(await t.job(ALL)), [2]);
-});
-
-Deno.test("a weekly job waits for a model that starts slowly, unless a check was recent", async () => {
-  for (const [checkedAgoH, weights] of [[168, 2], [23, 1]]) {
-    using t = await startWarm(VECTORS);
-    await t.pause(168 * 3600);
-    await t.ask(ALL);
-    await t.pause(checkedAgoH * 3600);
-    t.model.weights = 2;
-    t.delayMs = 13_000;
-    assert.deepEqual(weightsOf([await t.ask(ALL)]), [weights]);
-  }
 });
 
 Deno.test("a retirement also ends the hits of young answers", async () => {

@@ -49,10 +49,10 @@ Deno.test("a refused or failed load retires nothing, nor does another server's",
 
 Deno.test("a call from before a load is neither shared nor stored, nor mixed into a batch", async () => {
   using s = start();
-  await s.post(s.requestFor("a"), {}, "/v1/embeddings");
+  await s.post(s.requestFor("a c"), {}, "/v1/embeddings");
   s.delayMs = 500;
   const whole = s.start(REQUEST);
-  const batch = s.start(s.requestFor("a b"), {}, "/v1/embeddings");
+  const batch = s.start(s.requestFor("a b c"), {}, "/v1/embeddings");
   await s.clock.advance(20);
   s.delayMs = 0;
   s.model.weights = 2;
@@ -60,7 +60,7 @@ Deno.test("a call from before a load is neither shared nor stored, nor mixed int
   assert.equal(await s.post(REQUEST), "miss 2");
   const stored = new Set(s.store.values.keys());
   await s.wait(2);
-  assert.deepEqual([await whole, await batch], ["miss 1", "miss 2 2"]);
+  assert.deepEqual([await whole, await batch], ["miss 1", "miss 2 2 2"]);
   assert.deepEqual(
     [...s.store.values.keys()].filter((key) => !stored.has(key) && !key.endsWith(":checks")),
     [],

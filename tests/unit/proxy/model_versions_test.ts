@@ -307,7 +307,7 @@ Deno.test("a swap is known in 5 s with a slow list, any spelling and several row
 });
 
 Deno.test("a batch that is running when a change is declared gets no cached output", async () => {
-  using s = new VersionSimulation(EMBEDDINGS);
+  using s = new VersionSimulation(EMBEDDINGS, undefined, "--proxy-audit-share", "0");
   await s.expect("a", "miss 1");
   s.model.weights = 2;
   s.delayMs = 500;
@@ -387,7 +387,7 @@ Deno.test("namedVersion() reads each format, and survives any damage", () => {
 });
 
 Deno.test("a batch whose cached outputs are of two models sends its new input only once", async () => {
-  using s = new VersionSimulation(EMBEDDINGS);
+  using s = new VersionSimulation(EMBEDDINGS, undefined, "--proxy-audit-share", "0");
   s.model.namesVersion = true;
   await s.expect("a", "miss 1");
   await s.run(1, 20);

@@ -101,7 +101,7 @@ Deno.test("checked and audited vectors count as billed, and not as saved", async
   s.onAnswer = (answer) => Object.assign(answer, { usage: { total_tokens: 5 } });
   s.auditNext(2);
   assert.equal(await s.embed(texts(0, 10)), 3);
-  assert.deepEqual(JSON.parse(s.last.text).usage, { total_tokens: 10 });
+  assert.deepEqual(JSON.parse(s.last.text).usage, { total_tokens: 5 });
   await assertCounts(s, {
     check: 1,
     vector_audits: 2,

@@ -132,5 +132,5 @@ Deno.test("large cached rows that a batch has let go during its call are read ag
     await s.post(request);
     assert.ok(s.last.text === JSON.stringify(answerOf(request)));
   }
-  assert.deepEqual(requests.map(({ input }) => input.join("")), ["ab", "c", "d", "ab"]);
+  assert.deepEqual(requests.map(({ input }) => input.join("")), ["ab", "ac", "ad", "b"]);
 });

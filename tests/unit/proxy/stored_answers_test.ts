@@ -275,7 +275,7 @@ Deno.test("requests pass through while the store fails", async () => {
 });
 
 Deno.test("an error that may name positions comes from the client's whole batch", async () => {
-  using s = new VersionSimulation(EMBED.path);
+  using s = new VersionSimulation(EMBED.path, undefined, "--proxy-audit-share", "0");
   await s.expect("a", "miss 1");
   s.answerWith(({ input }) => ({ invalid: input.indexOf("b") }), 400);
   await s.expect("a b", "bypass");

@@ -127,25 +127,35 @@ for (const path of [BATCH, SINGLE]) {
   });
 }
 
-Deno.test("an audit neither fails the call for new inputs, nor delays a slow request", async () => {
+Deno.test("an audit shares the call for new inputs, and gets none of its own", async () => {
   using cache = await startChecked(BATCH);
   cache.model.calls.length = 0;
-  cache.onAnswer = () => {
-    cache.model.status = 429;
-  };
   await cache.expect(`${MANY} new`, `partial${ALL_RIGHT} 1`);
-  assert.deepEqual(cache.model.calls, [["new"]]);
-  cache.onAnswer = () => {};
-  cache.model.status = 200;
-  await cache.wait(120);
-  const startMs = Date.now();
-  cache.delayMs = 1900;
-  await cache.expect(`${MANY} slow`, `partial${ALL_RIGHT} 1`);
-  assert.ok(Date.now() - startMs < 2200);
-  cache.delayMs = 0;
   await cache.wait(2);
+  assert.deepEqual(cache.model.calls, [[...texts(10, 26), "new"]]);
   await cache.expect(`${MANY} ${WRONG} other`, `miss${ALL_RIGHT} 1 1`);
   await cache.expect(`${MANY} ${WRONG} other`, `hit${ALL_RIGHT} 1 1`);
+});
+
+Deno.test("audits pause once a tenth of a rate limit is used, but the oldest input goes along", async () => {
+  const names = [
+    ["x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens"],
+    ...["requests", "tokens", "input-tokens", "output-tokens"].map((unit) =>
+      ["limit", "remaining"].map((part) => `anthropic-ratelimit-${unit}-${part}`)
+    ),
+  ];
+  for (const [limit, remaining] of names) {
+    for (const first of [[RIGHT], [RIGHT, "new"]]) {
+      for (const [left, auditCount] of [[95, 3], [85, 0]]) {
+        using cache = await startChecked(BATCH);
+        cache.headers = [...cache.headers, [limit, "100"], [remaining, `${left}`]];
+        await cache.embed(first);
+        await cache.wait(1);
+        assert.equal(await cache.embed(texts(10, 13)), auditCount, limit);
+        assert.equal(await cache.embed([...texts(10, 13), "other"]), 1 + (auditCount || 1), limit);
+      }
+    }
+  }
 });
 
 Deno.test("an audit retires vectors only if a second answer agrees", async () => {

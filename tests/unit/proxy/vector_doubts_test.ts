@@ -192,7 +192,7 @@ Deno.test("a doubt holds when no further record of a subject fits", async () => 
 });
 
 Deno.test("another width retires young vectors, whether or not a batch mixes the two", async () => {
-  for (const flags of [[], ["--proxy-ttl", "0"]]) {
+  for (const flags of [["--proxy-audit-share", "0"], ["--proxy-ttl", "0"]]) {
     for (const requests of [["a new"], ["new", "a"]]) {
       using cache = new AgedCache(BATCH, undefined, ...flags);
       await cache.expect("a b c d", "miss 1 1 1 1");

@@ -7,7 +7,8 @@ Deno.test("each week's edits are checked once, and then the oldest vector vouche
   await job.week();
   for (let week = 0; week < 4; week++) {
     job.batches[week % 3].push(`edit${week}`);
-    const expected = ["a0", ...week > 0 ? [`edit${week - 1}`] : [], `edit${week}`];
+    const along = week % 3 === 0 ? [] : [job.batches[week % 3][0]];
+    const expected = ["a0", ...along, ...week > 0 ? [`edit${week - 1}`] : [], `edit${week}`];
     assert.deepEqual((await job.week()).sort(), expected);
   }
   job.restart();

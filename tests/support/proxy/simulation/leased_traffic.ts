@@ -18,6 +18,8 @@ export interface Kind {
   readonly isVector?: true;
   /** Whether only a client's own request may be forwarded. */
   readonly isOwnOnly?: true;
+  /** Whether its answers are so short that a lease needs many matches. */
+  readonly isShort?: true;
   readonly type?: string;
   answerOf(outputs: readonly Output[], model: string, callId: number): object | string;
 }
@@ -28,7 +30,7 @@ export const FLAGS: readonly string[] = [
 ];
 
 function textOf({ weights, input, ending }: Output): string {
-  return `<${weights}> says of ${input}: ${ending} and so on`;
+  return `<${weights}> says of ${input}: ${ending}${" and so on".repeat(20)}`;
 }
 
 function scoreOf({ weights, ending }: Output): number {
@@ -46,6 +48,15 @@ export const CHAT: Kind = {
     usage: { total_tokens: 10 + id % 2 },
   }),
 };
+export const LETTER: Kind = {
+  ...CHAT,
+  name: "a short answer",
+  isShort: true,
+  answerOf: ([{ weights, ending }], model) => ({
+    model,
+    choices: [{ message: { content: `<${weights}>${ending || ""}` }, finish_reason: "stop" }],
+  }),
+};
 /** Each call divides its text into other events. */
 export const STREAM: Kind = {
   name: "a stream",
@@ -61,6 +72,7 @@ export const STREAM: Kind = {
 export const RERANK: Kind = {
   name: "reranking",
   path: "/rerank",
+  isShort: true,
   answerOf: ([output], model, id) => ({ id: `${id}`, model, results: [{ s: scoreOf(output) }] }),
 };
 export const LISTED: Kind = {
@@ -72,12 +84,14 @@ export const LISTED: Kind = {
 export const ROWS: Kind = {
   name: "rows",
   path: "/invocations",
+  isShort: true,
   isBatch: true,
   answerOf: (outputs, model) => ({ model, predictions: outputs.map((it) => ({ s: scoreOf(it) })) }),
 };
 export const CLASSES: Kind = {
   name: "classification",
   path: "/classify",
+  isShort: true,
   isBatch: true,
   isOwnOnly: true,
   answerOf: (outputs, model) => ({
@@ -108,6 +122,7 @@ export const VECTOR: Kind = {
 };
 export const KINDS: readonly Kind[] = [
   CHAT,
+  LETTER,
   STREAM,
   RERANK,
   LISTED,
@@ -122,11 +137,17 @@ export interface Reply {
   readonly cache: string;
   /** The weights of each output. */
   readonly weights: number[];
+  readonly text: string;
   readonly waitedMs: number;
 }
 
 export function inputs(start: number, end: number): string[] {
   return Array.from({ length: end - start }, (_, i) => `q${10_000 + start + i}`);
+}
+
+/** Returns the weights that these replies show. */
+export function weightsOf(replies: readonly Reply[]): number[] {
+  return [...new Set(replies.flatMap(({ weights }) => weights))];
 }
 
 export class Traffic extends VersionSimulation {
@@ -157,10 +178,24 @@ export class Traffic extends VersionSimulation {
         weights: this.weightsOf(input),
         ending: this.random() < this.noise ? this.random() : 0,
       }));
-      const answering = KINDS.find((it) => it.path === path) ?? kind;
+      const answering = [kind, ...KINDS].find((it) => it.path === path) ?? kind;
       const answer = answering.answerOf(outputs, this.nameOf(asked[0]), this.#callCount++);
       return [200, typeof answer === "string" ? new TextEncoder().encode(answer) : answer];
     };
+  }
+
+  /** Returns traffic that draws no audit, and whose entries for `all` have each hit once. */
+  static async warm(kind: Kind, all: readonly string[], ...flags: string[]): Promise<Traffic> {
+    const traffic = new Traffic(kind, 1, ...flags);
+    traffic.random = () => 0.5;
+    await traffic.job(all);
+    await traffic.job(all);
+    return traffic;
+  }
+
+  /** The matches that a lease needs after a pause. */
+  get matchCount(): number {
+    return this.kind.isShort ? 32 : 1;
   }
 
   get sentCount(): number {
@@ -180,7 +215,7 @@ export class Traffic extends VersionSimulation {
     const { status, text } = this.last;
     const found = text.matchAll(/<(\d)>|"(?:s|embedding|values)":\[?(\d)\./g);
     const weights = Array.from(found, ([, inText, inNumber]) => Number(inText ?? inNumber));
-    return { status, cache, weights, waitedMs: Date.now() - startMs };
+    return { status, cache, weights, text, waitedMs: Date.now() - startMs };
   }
 
   async ask(asked: readonly string[], headers: object = {}, fields: object = {}): Promise<Reply> {
@@ -207,6 +242,11 @@ export class Traffic extends VersionSimulation {
       replies.push(await this.ask(all.slice(at, at + step), headers));
     }
     return replies;
+  }
+
+  /** Asks for each input in a request of its own, all at once. */
+  together(all: readonly string[], headers: object = {}): Promise<Reply[]> {
+    return this.finish(Promise.all(all.map((input) => this.send([input], headers))));
   }
 
   /** Asks for random inputs at a steady rate, without waiting for the replies. */

@@ -9,6 +9,9 @@ import { SimulatedClock } from "./simulated_clock.ts";
 import { type Question, SimulatedModel } from "./simulated_model.ts";
 import { SimulatedStore } from "./simulated_store.ts";
 
+/** Each vector names its call, so it would fail any comparison. */
+const NO_AUDITS: readonly string[] = ["--proxy-audit-share", "0"];
+
 export type Kind = "whole" | "stream" | "batch";
 export const KINDS: readonly Kind[] = ["whole", "stream", "batch"];
 
@@ -82,7 +85,7 @@ export class Simulation {
   #takenBytes = 0;
 
   constructor(...flags: string[]) {
-    const all = ["--proxy", "http://model.invalid", "--proxy-log", "yes", ...flags];
+    const all = ["--proxy", "http://model.invalid", "--proxy-log", "yes", ...NO_AUDITS, ...flags];
     const fail = (error: unknown) => void this.#errors.push(error);
     this.#engines = enginesByFlags.getOrInsertComputed(
       `${flags}`,

@@ -37,7 +37,11 @@ export class VersionSimulation implements Disposable {
   /** The headers of the model's answers. */
   headers: Header[] = [["content-type", "application/json"]];
   /** The last response that a client has received. */
-  last = { status: 0, text: "" };
+  last = { status: 0, text: "", cacheStatus: "" };
+  /** How far the system clock has been set back. */
+  setBackMs = 0;
+  /** Ends the requests that are sent while it is set. */
+  signal: AbortSignal | null = null;
   /** By default no vector is drawn for an audit. */
   random = (): number => 0.5;
   /** The number of model calls by the `x-request-id` that `start()` gives each request. */
@@ -52,7 +56,7 @@ export class VersionSimulation implements Disposable {
   /** `path` is the default for requests. */
   constructor(public path: string, readonly url = "http://model.invalid", ...flags: string[]) {
     const startMs = Date.now();
-    Date.now = () => startMs + this.clock.nowMs();
+    Date.now = () => startMs + this.clock.nowMs() - this.setBackMs;
     try {
       this.restart(...flags);
     } catch (error) {
@@ -142,6 +146,7 @@ export class VersionSimulation implements Disposable {
         "content-length": `${body.length}`,
       },
       body,
+      signal: this.signal,
     };
     const remoteAddr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
     const request = new Request(`http://localhost${path}`, init);
@@ -152,7 +157,7 @@ export class VersionSimulation implements Disposable {
     let text = "";
     // The proxy frees each piece once the runtime would have sent it.
     for await (const piece of response.body ?? []) text += decoder.decode(piece, { stream: true });
-    this.last = { status, text };
+    this.last = { status, text, cacheStatus };
     return status === 429 ? "429" : outcomeOf(cacheStatus, text);
   }
 

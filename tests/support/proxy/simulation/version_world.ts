@@ -23,8 +23,6 @@ export abstract class VersionWorld implements Disposable {
   readonly below: (limit: number) => number;
   /** The weights of which the proxy has proof, or null from a change until then. */
   proven: number | null = 1;
-  /** Whether the proof is only that leases have lapsed, which an outage suspends. */
-  isProofPresumed = false;
   /** The weights whose answers to the job are stored. */
   readonly warm = new Set<number>();
   /** The name by which clients ask for the model. */
@@ -111,7 +109,7 @@ export abstract class VersionWorld implements Disposable {
     const outcome = await s.start(s.requestFor(inputs.join(" "), this.name));
     const [status, ...weights] = outcome.split(" ");
     this.seen.add(status);
-    if (this.proven === null || this.isProofPresumed && s.model.status !== 200) return;
+    if (this.proven === null) return;
     // A direct client would also get the whole answer that was under way.
     const wasUnderWay = status !== "hit" && weights.every((each) => +each === atStart);
     const isCurrent = weights.every((each) => +each === this.proven);

@@ -177,14 +177,12 @@ class VectorWorld extends VersionWorld {
     this.warm.clear();
     this.s.model.weights = weights;
     this.#changedAtMs = Date.now();
-    this.isProofPresumed = false;
     await this.traffic();
   }
 
   /** A day after a change, no vector of the old model can hit without a check. */
   override ask(inputs: readonly string[]): Promise<void> {
     const isDue = this.#areReplicasEqual && Date.now() - this.#changedAtMs > DAY_MS;
-    if (isDue && this.proven === null) this.isProofPresumed = true;
     if (isDue) this.proven = this.s.model.weights;
     return super.ask(inputs);
   }
@@ -233,7 +231,8 @@ class NamedWorld extends VersionWorld {
     const { model } = this.s;
     const routeCount = this.pick([1, 3]);
     this.doubtInputsMax = routeCount;
-    this.isProofPresumed = true;
+    // One match of a long answer grants a lease, so that the job can keep its cache.
+    model.padding = ".".repeat(200);
     model.namesVersion = true;
     model.labelOf = (weights, input) => `${+input < 1000 ? +input % routeCount : 0}-${weights}`;
   }

@@ -1,0 +1,15 @@
+// The failures of a check after which `stale-if-error` (RFC 5861) may serve its entries.
+import { ProxyError } from "../messages/proxy_error.ts";
+
+/** The proxy reports a failed connection as 502, and a timeout as 504. */
+export function isOutage(status: number): boolean {
+  return status === 408 || status === 429 || status >= 500;
+}
+
+/** Explains why a request fails although its answer is cached. */
+export function withStaleHint({ kind, message }: Pick<ProxyError, "kind" | "message">): ProxyError {
+  return new ProxyError(
+    kind,
+    `${message}; the cached answer has no lease, and --proxy-stale-if-error does not cover it`,
+  );
+}
