@@ -26,3 +26,22 @@ export const SECRET_EXCHANGES: readonly (readonly [path: string, body: object, a
     ["/oauth/token", {}, { access_token: "fake4Token".repeat(3) }],
     ["/v1/responses", mcpRequest("fake5Path".repeat(3)), { id: "r1" }],
   ];
+
+export const SHORT_KEY: string = "sk-1fake";
+
+/**
+ * The exchanges that a server of 7136592 (0.11.0) recorded in tests/fixtures/recordings-7136592, with
+ * `SHORT_KEY` as their bearer token. It masked keys and code, but no passwords.
+ */
+export const PASSWORD_EXCHANGES: typeof SECRET_EXCHANGES = [
+  [CHAT, chat("Review: const apiKey = process.env.S3_API_KEY"), { isCode: true }],
+  [CHAT, chat(`Is ${fakeKey(2)} valid?`), { isValid: true }],
+  [CHAT, chat(`MASTER_KEY=${SHORT_KEY}\nDB_PASSWORD=fake1pass\n`), { lineCount: 2 }],
+  [CHAT, chat(`Authorization: Bearer ${SHORT_KEY}`), { key: SHORT_KEY }],
+  [CHAT, chat(`APP_SECRET=v1:${fakeKey(3)}:eu`), { isPartlyMasked: true }],
+  [CHAT, chat("Open postgres://app:fake2pass@db/app"), { url: "postgres://app:fake2pass@db/app" }],
+  ["/login", { password: "fake3pass" }, { role: "admin" }],
+  ["/login", { password: "fake4pass" }, { role: "guest" }],
+  ["/jobs", { note: fakeKey(4) }, { state: "queued" }],
+  ["/jobs", { note: fakeKey(4) }, { state: "done" }],
+];
