@@ -7,8 +7,6 @@ const CLASSIFICATION_FIELD = /^(?:id|object|created|model|data|usage|error)$/;
 /** The header of WebVTT, and the number and times of a cue. */
 const SUBTITLE_MARKUP = /^\ufeff?WEBVTT.*|^(?:\d+\r?\n)?[\d:.,]+ --> .*/gm;
 const TRANSCRIPT_CHUNKS: readonly unknown[] = ["transcription.chunk", "translation.chunk"];
-/** How far the sum of all classes' probabilities may be from 1, with floats of 16 bits. */
-const ROUNDING_ERROR_MAX = 0.01;
 
 /** vLLM has an object with `probs` for each input, and Infinity a list of scored labels. */
 export const CLASSIFICATION: AnswerShape = {
@@ -22,7 +20,6 @@ export const CLASSIFICATION: AnswerShape = {
   ),
   makerId: /^(?:infinity|classify)-/,
   classCount: (result) => Object(isObject(result) ? result.probs : result).length ?? 0,
-  mayOmitClasses: (result) => Array.isArray(result) && !isDistribution(result),
 };
 
 /** Mistral's results lack OpenAI's `flagged`. */
@@ -31,7 +28,9 @@ export const MODERATION: AnswerShape = {
     "results",
     (result) => isObject(result) && isObject(result.categories) && isObject(result.category_scores),
   ),
-  makerId: /^(?:modr-|[\da-f]{32}$)/,
+  makerId: /^modr-/,
+  // Mistral's IDs are plain UUIDs, as those of many own routes are.
+  makerHeaders: ["mistral-correlation-id", "openai-version"],
   classCount: (result) => Object.keys(Object(result).category_scores ?? {}).length,
 };
 
@@ -93,11 +92,6 @@ function isListOf(list: unknown, isElement: (element: unknown) => boolean): bool
 
 function isScoredLabel(value: unknown): boolean {
   return isObject(value) && typeof value.label === "string" && Number.isFinite(value.score);
-}
-
-function isDistribution(labels: readonly JsonObject[]): boolean {
-  const total = labels.reduce((sum, { score }) => sum + Number(score), 0);
-  return labels.length > 1 && Math.abs(total - 1) <= ROUNDING_ERROR_MAX;
 }
 
 function isBlank(text: unknown): boolean {

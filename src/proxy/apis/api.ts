@@ -60,10 +60,10 @@ export interface AnswerShape {
   hasOwnField?(answer: JsonObject): boolean;
   /** Matches the `id` in answers of the makers' own servers, which have no side effects. */
   readonly makerId?: RegExp;
+  /** The headers that only those servers send. */
+  readonly makerHeaders?: readonly string[];
   /** Returns the number of classes in such a result. */
   classCount?(result: unknown): number;
-  /** Whether a result may list only the likeliest of its model's classes. */
-  mayOmitClasses?(result: unknown): boolean;
   /** Whether a whole answer, a last event, or the text of a media answer has no output. */
   isEmpty?(answer: JsonObject | string): boolean;
   /** The content types of answers that are not JSON. */

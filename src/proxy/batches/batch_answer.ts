@@ -197,7 +197,7 @@ export function joinAnswer(
 }
 
 /** Returns the parts of an object, with the values of some fields replaced. */
-export function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): Bytes[] {
+function objectParts(object: Envelope, replaced: ReadonlyMap<string, Bytes[]>): Bytes[] {
   let parts: Bytes[] = [], text = "", separator = "{";
   for (const name of new Set([...Object.keys(object), ...replaced.keys()])) {
     const value = replaced.get(name);

@@ -66,7 +66,8 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
     const { slots } = this.batch;
     // An answer that cannot be buffered is of use only if it answers the client's own request.
     const prefersOriginal = this.mode === "original" || keys.length === slots.ordered.length ||
-      slots.answerBytes(keys.length) > this.#bytesMax;
+      slots.answerBytes(keys.length) > this.#bytesMax ||
+      !this.parts.provenPaths.allowsParts(this.request);
     const isOriginal = prefersOriginal && slots.distinct.every((slot) => slots.maySend(slot));
     const sent = isOriginal
       ? slots.ordered

@@ -42,7 +42,7 @@ export function isReusable(api: Api, envelope: Envelope): boolean {
 }
 
 /** Whether a value is or contains a list that is not empty. */
-export function hasList(value: unknown): boolean {
+function hasList(value: unknown): boolean {
   if (Array.isArray(value)) return value.length > 0;
   return isObject(value) && Object.values(value).some(hasList);
 }

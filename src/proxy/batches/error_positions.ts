@@ -24,6 +24,11 @@ const POSITION = new RegExp(
 );
 const ERROR_BYTES_MAX = 2 ** 20;
 
+/** Whether such an answer may refer to inputs by position, and so is wrong if only some were sent. */
+export function mayBePositional(status: number): boolean {
+  return [200, 400, 413, 422].includes(status);
+}
+
 /** `ordered` has the slot of each of the client's inputs. */
 export function withClientPositions(error: BatchAnswer, ordered: readonly Slot[]): ProxyAnswer {
   const { status, headers, body, sent } = error;

@@ -22,7 +22,7 @@ import { NEXT_PHASES, OUTPUT_CALLS_MAX, type Phase } from "./batch_phases.ts";
 import { BatchProbe } from "./batch_probe.ts";
 import { BatchSamples } from "./batch_samples.ts";
 import { BatchSlots, type Slot } from "./batch_slots.ts";
-import { acceptsUnequalParts, ForeignAnswer, mayBePositional } from "./foreign_answer.ts";
+import { mayBePositional, withClientPositions } from "./error_positions.ts";
 import { findMismatch, type Output } from "./output_entries.ts";
 import type { Batch } from "./request_call.ts";
 
@@ -132,12 +132,15 @@ export class InputBatch implements Batch {
     const { slots, outcome, parts, request: { api, directives, charge } } = this;
     const checked = this.samples?.isOnlyCheck ? new Map(unfit.map((it) => [it, it.output!])) : null;
     slots.discard(unfit);
-    const missingCount = slots.missing().length;
-    if (missingCount === 0) return "verify";
+    if (slots.missing().length === 0) return "verify";
     // If the cached outputs are of two models, one call can send all inputs.
     if (!outcome.hasCalled && findMismatch(slots.present(), api) !== null) return "verify";
     if (directives.onlyIfCached) return { kind: "notCached" };
-    if (!outcome.hasCalled && missingCount === slots.distinct.length) {
+    // The answer to the whole batch replaces its cached outputs too.
+    if (unfit.length === 0 && !parts.provenPaths.allowsParts(this.request)) {
+      slots.discard(slots.distinct);
+    }
+    if (!outcome.hasCalled && slots.missing().length === slots.distinct.length) {
       if (!this.samples?.hasTakenAlong) outcome.cause = directives.refreshes ? "request" : "miss";
       // An answer to some inputs that cannot be split is useless, and would cost a second call.
       const isUnsplit = this.#mode === "missing" && parts.unsplitEndpoints.has(this.#endpoint);
@@ -200,7 +203,7 @@ export class InputBatch implements Batch {
 
   /** Returns null if the outputs are of one model. Otherwise they are all computed again. */
   #verify(): Step | null {
-    const { slots, request, parts: { versions, log } } = this;
+    const { slots, request, parts: { versions, log, provenPaths } } = this;
     if (this.#isOneAnswer) return null;
     const isCurrent = !this.outcome.hasCalled || versions.isCurrent(request);
     const mismatch = findMismatch(slots.present(), request.api);
@@ -215,7 +218,10 @@ export class InputBatch implements Batch {
       this.samples?.takeWidths();
     }
     if (!slots.distinct.some((slot) => slots.maySend(slot))) {
-      if (mismatch === null || acceptsUnequalParts(this)) return null;
+      if (mismatch === null) return null;
+      // The makers' servers have no side effects.
+      if (!provenPaths.allowsParts(request)) throw this.#rejectParts("are of two models");
+      provenPaths.suspend(request);
       slots.allowResending();
     }
     slots.discard(slots.distinct);
@@ -239,7 +245,7 @@ export class InputBatch implements Batch {
   }
 
   /** Ends the sequence after an error, or an answer that lacks the API's shape. */
-  async #leaveUnsplit(unsplit: BatchAnswer): Promise<Step> {
+  #leaveUnsplit(unsplit: BatchAnswer): Step {
     const { slots, request: { api, upstream }, parts: { unsplitEndpoints } } = this;
     const { status, body, sent } = unsplit;
     // In OpenAI's format such an answer is a passing fault, not another API on the same path.
@@ -248,16 +254,24 @@ export class InputBatch implements Batch {
       unsplitEndpoints.add(this.#endpoint);
     }
     const isForAll = sent.length === slots.ordered.length || !mayBePositional(status);
-    if (!isForAll && !upstream.isUnrepeatable) {
+    if (!isForAll && (status === 200 || !upstream.isUnrepeatable)) {
       if ("next" in body) body.close();
+      if (upstream.isUnrepeatable) throw this.#rejectParts("do not all have the API's shape");
       return this.#passThrough("answer");
     }
-    const answer = isForAll
-      ? unsplit
-      : await new ForeignAnswer(this).complete(unsplit, () =>
-        this.#answerOf(new BatchCall(this, "replacing")));
     this.outcome.settle(false);
+    const answer = isForAll ? unsplit : withClientPositions(unsplit, slots.ordered);
     return { kind: "answer", answer };
+  }
+
+  /** Stops splitting batches, and returns this one's error. `cause` completes "its answers". */
+  #rejectParts(cause: string): ProxyError {
+    this.parts.provenPaths.suspend(this.request);
+    return new ProxyError(
+      "upstreamFailed",
+      `the model server got this batch in parts, and its answers ${cause}; ` +
+        "a retry is forwarded unchanged",
+    );
   }
 
   /** Passes the request through, or sends it unchanged if it is too late for that. */

@@ -92,10 +92,3 @@ export function findMismatch(outputs: Iterable<Output>, { shape }: Api): string 
   }
   return null;
 }
-
-/** Whether fresh results differ in more than a threshold on their scores would explain. */
-export function areOfTwoModels(outputs: readonly Output[], api: Api): boolean {
-  const complete = outputs.filter((output) => !api.shape?.mayOmitClasses?.(parseOutput(output)));
-  return outputs.some(({ description }) => description.model !== outputs[0].description.model) ||
-    findMismatch(complete, api) !== null;
-}

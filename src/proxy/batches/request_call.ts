@@ -147,6 +147,7 @@ export abstract class RequestCall<Result> {
       : request.api.shape!.hasOwnField!(envelope);
     if (isOwn) provenPaths.markAsOwn(request);
     else provenPaths.note(request, envelope !== null);
+    provenPaths.noteMaker(request, envelope?.id, this.head!.headers);
   }
 
   /** Counts the inputs as sent, and returns a body with them: the client's own if `isOriginal`. */

@@ -3,7 +3,11 @@
 // Users have their own routes with names such as `/classify`, which may have side effects. Until a
 // path is proven, each miss is a probe: it is sent unchanged, and for one client. A route
 // may serve several purposes, so each query, model and kind of request is proven by itself.
+//
+// Such a route may also refer to its inputs by position. It therefore gets only whole batches, unless
+// its last answer has identified one of the API's makers.
 import type { Api } from "../apis/api.ts";
+import type { Header } from "../messages/proxy_headers.ts";
 import { SharedSet } from "../resources/shared_set.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 
@@ -25,6 +29,22 @@ export class ProvenPaths {
 
   has(request: ShapedRequest): boolean {
     return this.#paths.has(addressOf(request));
+  }
+
+  /** Whether a call may leave out some of the inputs of a batch for this path. */
+  allowsParts(request: ShapedRequest): boolean {
+    if (request.api.shape === undefined) return true;
+    return this.has(request) && this.#paths.has(`maker ${addressOf(request)}`);
+  }
+
+  /** Records whether the `id` or the headers of an answer identify one of the API's makers. */
+  noteMaker(request: ShapedRequest, id: unknown, headers: readonly Header[]): void {
+    const { makerId, makerHeaders } = request.api.shape!;
+    const isOfMaker = typeof id === "string" && makerId?.test(id) ||
+      headers.some(([name]) => makerHeaders?.includes(name));
+    const text = `maker ${addressOf(request)}`;
+    if (isOfMaker) this.#paths.add(text);
+    else this.#paths.delete(text);
   }
 
   /** Records whether an answer with status 200 had the shape. */

@@ -2,7 +2,7 @@
 // The proxy stores no failure, repeats no side effect, and mixes no two models' results.
 import assert from "node:assert/strict";
 import { deflateSync, gzipSync } from "node:zlib";
-import { INFLATED_BYTES_MAX, SHAPED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
+import { INFLATED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { until } from "../../support/polling.ts";
 import { form, INFER, TENSOR, tensors } from "../../support/proxy/content_requests.ts";
 import { sendJson } from "../../support/proxy/mock_model.ts";
@@ -20,14 +20,17 @@ type Route = (texts: string[]) => unknown;
 const shares = (count: number): number[] => Array(count).fill(1 / count);
 const scored = (label: string, count = 2) => shares(count).map((score) => ({ label, score }));
 const infinity = (texts: string[], count = 2) => ({
+  id: "infinity-1",
   model: "m",
   data: texts.map((text) => scored(text, count)),
 });
 const vllm = (texts: string[], count = 2) => ({
+  id: "classify-1",
   model: "m",
   data: texts.map((label, index) => ({ index, label, probs: shares(count) })),
 });
 const moderation = (texts: string[], count = 2) => ({
+  id: "modr-1",
   model: "m",
   results: texts.map((text) => ({ text, categories: {}, category_scores: { ...shares(count) } })),
 });
@@ -111,7 +114,7 @@ Deno.test("the proxy does no harm", async (t) => {
       assert.equal((await speak()).cache, "hit");
     },
 
-    async "a route that leaves its shape gets each input once, and its answers are joined"() {
+    async "a route that leaves its shape fails one batch in parts, and then gets whole ones"() {
       const ticket = (texts: string[]) => texts.includes("b") ? 7 : null;
       const routes: Route[] = [
         (texts) => ({ ...infinity(texts), ticket: ticket(texts) }),
@@ -124,14 +127,13 @@ Deno.test("the proxy does no harm", async (t) => {
         (texts) => ({ labels: texts }),
         (texts) => texts,
       ];
-      for (const [i, route] of routes.entries()) {
-        // The first two have the cached results' shape.
-        const parts = i < 2 ? ["bc"] : ["bc", "a"];
-        for (const [texts, calls] of [["bacb", parts], ["bb", ["b"]]] as const) {
-          await prove(i === 1 ? vllm : infinity);
+      for (const route of routes) {
+        for (const [texts, part] of [["bacb", "bc"], ["bb", "b"]]) {
+          await prove();
           serve(route);
+          assert.match((await ask(texts)).text, /mayfly: the model server got this batch in parts/);
           const answer = await ask(texts);
-          assert.deepEqual([JSON.parse(answer.text), sent()], [route([...texts]), calls]);
+          assert.deepEqual([JSON.parse(answer.text), sent()], [route([...texts]), [part, texts]]);
           assert.notEqual((await ask("b")).cache, "hit");
         }
       }
@@ -150,49 +152,8 @@ Deno.test("the proxy does no harm", async (t) => {
       }
     },
 
-    async "flags and named positions count the client's inputs"() {
-      const route: Route = (texts) => ({
-        ...infinity(texts),
-        ...texts.includes("b") && {
-          flags: texts.map((text) => text === "b"),
-          positions: texts.flatMap((text, i) => text === "b" ? [i] : []),
-          first_index: texts.indexOf("b"),
-          search_index: "a",
-          index: "a",
-          class_index: 0,
-          queue_position: 0,
-          ticket: 0,
-        },
-      });
-      for (const texts of ["ab", "acbb"]) {
-        await prove(route);
-        assert.deepEqual(JSON.parse((await ask(texts)).text), route([...texts]));
-      }
-    },
-
-    async "joined answers keep the tickets of all parts, and have one model's classes"() {
-      await prove();
-      serve((texts) => ({ ...infinity(texts, 4), tickets: texts.filter((text) => text !== "c") }));
-      assert.deepEqual(JSON.parse((await ask("bca")).text), {
-        ...infinity([..."bca"], 4),
-        tickets: ["b", "a"],
-      });
-    },
-
-    async "joined answers follow their indexes, and add up their usage"() {
-      await prove(vllm);
-      serve((texts) => ({
-        data: vllm(texts).data.reverse(),
-        usage: { total_tokens: texts.length },
-      }));
-      assert.deepEqual(JSON.parse((await ask("bac")).text), {
-        data: vllm([..."bac"]).data,
-        usage: { total_tokens: 3 },
-      });
-    },
-
     async "its errors and closed connections cause no second call"() {
-      for (const status of [200, 400, 413, 422]) {
+      for (const status of [400, 413, 422]) {
         await prove();
         model.calls = [];
         model.behave = (call) => sendJson(call, { error: ["b"] }, status);
@@ -224,19 +185,6 @@ Deno.test("the proxy does no harm", async (t) => {
       const detailAt = (at: number) => ({ loc: ["body", "input", at], msg: "é" });
       model.behave = (call) => sendJson(call, { detail: [detailAt(0)] }, 422);
       assert.deepEqual(JSON.parse((await ask("acbc")).text).detail, [1, 3].map(detailAt));
-    },
-
-    async "answers that cannot be joined fail, and the retry is forwarded unchanged"() {
-      const routes: Route[] = [
-        (texts) => ({ nested: { texts } }),
-        (texts) => ({ data: texts, padding: "a".repeat(SHAPED_BYTES_MAX) }),
-      ];
-      for (const route of routes) {
-        await prove();
-        serve(route);
-        assert.match((await ask("ab")).text, /mayfly: the model server got this batch in parts/);
-        assert.equal((await ask("ab")).text, JSON.stringify(route([..."ab"])));
-      }
     },
 
     async "a shared call's answer of another shape reaches only its own client"() {
@@ -277,22 +225,20 @@ Deno.test("the proxy does no harm", async (t) => {
       assert.deepEqual(sent(), ["b", "ab"]);
     },
 
-    async "an own route's replicas with two models fail one batch, and then get whole batches"() {
+    async "an own route's replicas with two models fail no batch"() {
       for (const [ending, route] of CLASSIFIERS) {
-        await prove(route, ending);
-        serve((texts) => route(texts, model.calls.length % 2 === 1 ? 4 : 2));
-        assert.match((await ask("ab")).text, /are of two models/);
+        await prove((texts) => ({ ...route(texts), id: "1" }), ending);
+        serve((texts) => ({ ...route(texts, model.calls.length % 2 === 1 ? 4 : 2), id: "1" }));
         for (const texts of ["ab", "ac", "ad"]) assert.equal((await ask(texts)).status, 200);
-        assert.deepEqual(sent(), ["b", "a", "ab", "ac", "ad"]);
+        assert.deepEqual(sent(), ["ab", "ac", "ad"]);
       }
     },
 
     async "replicas of a maker's server with two models fail no batch"() {
-      for (const [i, [ending, route]] of CLASSIFIERS.entries()) {
-        const id = ["infinity-1", "classify-1", "modr-1"][i];
+      for (const [ending, route] of CLASSIFIERS) {
         await prove(route, ending);
-        serve((texts) => ({ id, ...route(texts, model.calls.length % 2 === 1 ? 4 : 2) }));
-        assert.deepEqual(JSON.parse((await ask("ab")).text), { id, ...route([..."ab"], 4) });
+        serve((texts) => route(texts, model.calls.length % 2 === 1 ? 4 : 2));
+        assert.deepEqual(JSON.parse((await ask("ab")).text), route([..."ab"], 4));
         await ask("ac");
         assert.deepEqual(sent(), ["b", "a", "ab", "ac"]);
       }
@@ -303,7 +249,7 @@ Deno.test("the proxy does no harm", async (t) => {
         model: "m",
         data: texts.map((label) => Array(label === "a" ? 2 : 3).fill({ label, score: 0.9 })),
       });
-      for (const [ending, calls] of [["/rows", ["ab"]], ["/classify", ["b", "a", "ab"]]] as const) {
+      for (const [ending, calls] of [["/rows", ["ab"]], ["/classify", ["ab"]]] as const) {
         await prove(route, ending);
         serve(route);
         for (let i = 0; i < 3; i++) {

@@ -30,15 +30,17 @@ const OPT_IN = { "cache-control": "max-age=60" };
 const MODERATED = { flagged: false, categories: { hate: false }, category_scores: { hate: 0 } };
 const LISTS: Record<string, (texts: string[]) => object> = {
   "/infinity/classify": (texts) => ({
+    id: "infinity-1",
     model: "m",
     data: texts.map((label) => [{ label, score: 0 }]),
   }),
   "/vllm/classify": (texts) => ({
+    id: "classify-1",
     model: "m",
     data: texts.map((label, index) => ({ index, label, probs: [1], num_classes: 1 })),
   }),
   "/v1/moderations": (texts) => ({
-    id: "1",
+    id: "modr-1",
     model: "m",
     results: texts.map((text) => ({ ...MODERATED, text })),
   }),

@@ -1,11 +1,11 @@
 // Batches for a classifier, whose path may also belong to a route with side effects.
 import assert from "node:assert/strict";
 import { VERSIONS_KEY } from "../../../src/process/shared_versions.ts";
-import { SHAPED_BYTES_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 
 function classified(input: readonly string[], fields: object = {}): object {
-  return { model: "m", data: input.map((label) => [{ label, score: 0.5 }]), ...fields };
+  const data: object[] = input.map((label) => [{ label, score: 0.5 }]);
+  return { id: "infinity-1", model: "m", data, ...fields };
 }
 
 /** Returns a proxy that has cached the input `a`. */
@@ -40,38 +40,71 @@ Deno.test("a first answer with no-store or in another shape is relayed, and not 
   }
 });
 
-Deno.test("an unusual answer for some inputs is completed, with the client's positions", async () => {
-  using s = await start();
-  const fields = { flagged_index: 1, first_index: -1, count: 1, tags: ["x"] };
-  const requests = s.answerWith(({ input }) => classified(input, fields));
-  await classify(s, "abc");
-  assert.deepEqual(
-    JSON.parse(s.last.text),
-    classified([..."abc"], { ...fields, flagged_index: 2 }),
-  );
-  assert.equal(requests.length, 1);
-});
-
-Deno.test("cached results are not joined with those of another format", async () => {
-  using s = await start();
-  const requests = s.answerWith(({ input }) => ({ labels: input }));
-  await classify(s, "bac");
-  assert.equal(s.last.text, '{"labels":["b","a","c"]}');
-  assert.deepEqual(requests.map(({ input }) => input), [["b", "c"], ["a"]]);
-});
-
-Deno.test("answers that cannot be joined give an error with the cause", async () => {
-  const cases: [answer: object | string, cause: RegExp][] = [
-    ['{"labels":[', /not valid JSON/],
-    [{ labels: [1, 2, 3] }, /one result per input/],
-    [{ labels: ["x".repeat(SHAPED_BYTES_MAX)] }, /too large/],
+Deno.test("a route gets whole batches unless an ID or a header identifies a maker", async () => {
+  const moderated = (input: string[], id: string): object => ({
+    id,
+    model: "m",
+    results: input.map((text) => ({ text, categories: {}, category_scores: {} })),
+  });
+  const cases: [path: string, id: string, header: string, sent: string][] = [
+    ["/classify", "classify-1", "server", "a,b"],
+    ["/classify", "own-1", "server", "a,abb"],
+    ["/moderations", "modr-1", "server", "a,b"],
+    ["/moderations", "0a".repeat(16), "mistral-correlation-id", "a,b"],
+    ["/moderations", "0a".repeat(16), "server", "a,abb"],
   ];
-  for (const [answer, cause] of cases) {
+  for (const [path, id, header, sent] of cases) {
+    using s = new VersionSimulation(path);
+    const answerTo = (input: string[]): object =>
+      path === "/classify" ? classified(input, { id }) : moderated(input, id);
+    s.headers.push([header, "1"]);
+    const requests = s.answerWith(({ input }) => answerTo(input));
+    await classify(s, "a");
+    await classify(s, "abb");
+    assert.deepEqual(JSON.parse(s.last.text), answerTo([..."abb"]));
+    assert.equal(await classify(s, "ba"), "hit");
+    assert.equal(requests.map(({ input }) => input.join("")).join(), sent, id);
+  }
+});
+
+Deno.test("an own route's positions count the client's inputs, even while their entries are checked", async () => {
+  for (const pauseS of [0, 120]) {
+    using s = new VersionSimulation("/classify");
+    const requests = s.answerWith(({ input }) =>
+      classified(input, { id: "1", ...input.includes("x") && { blocked: [input.indexOf("x")] } })
+    );
+    await classify(s, "ab");
+    await s.wait(pauseS);
+    await classify(s, "abx");
+    assert.deepEqual([JSON.parse(s.last.text).blocked, requests.length], [[2], 2]);
+  }
+});
+
+Deno.test("an own route's answer to a whole batch replaces its cached results", async () => {
+  using s = new VersionSimulation("/classify");
+  for (const [letters, model] of [["a", "old"], ["ab", "new"]]) {
+    s.answerWith(({ input }) => classified(input, { id: "1", model }));
+    await classify(s, letters);
+  }
+  assert.equal(await classify(s, "ab"), "hit");
+});
+
+Deno.test("a surprise in the answer for some inputs fails, and later batches are sent whole", async () => {
+  const surprises: (object | string)[] = [
+    classified(["b"], { blocked: [0] }),
+    { labels: ["b"] },
+    { error: "busy" },
+    '{"labels":[',
+  ];
+  for (const surprise of surprises) {
     using s = await start();
-    s.answerWith(() => answer);
+    s.answerWith(() => surprise);
     await classify(s, "ab");
     assert.equal(s.last.status, 502);
-    assert.match(s.last.text, cause);
+    assert.match(s.last.text, /got this batch in parts, and its answers do not all have/);
+    const requests = s.answerWith(({ input }) => classified(input));
+    for (const letters of ["ab", "ac"]) await classify(s, letters);
+    assert.deepEqual(requests.map(({ input }) => input.join("")), ["ab", "ac"]);
   }
 });
 
@@ -82,7 +115,6 @@ Deno.test("an error for some inputs names the client's positions, and is not sen
   const cases: [status: number, sent: object, received: object][] = [
     [422, invalid(0), invalid(1, 2)],
     [400, { param: "input[0]" }, { param: "input[1]" }],
-    [200, { error: "busy" }, { error: "busy" }],
   ];
   for (const [status, sent, received] of cases) {
     using s = await start();
@@ -99,22 +131,15 @@ Deno.test("an error for some inputs names the client's positions, and is not sen
 Deno.test("results of two models are computed again only on a server without side effects", async () => {
   for (const [id, status, sent] of [["infinity-1", 200, "b,a,ab"], ["own-1", 502, "b,a"]]) {
     using s = await start();
-    const requests = s.answerWith(({ input }) => classified(input, { id, model: `m-${input[0]}` }));
+    const requests = s.answerWith(({ input }) =>
+      classified(input, { model: `m-${input[0]}`, ...input[0] === "a" && { id } })
+    );
     await classify(s, "ab");
     assert.deepEqual([s.last.status, requests.map(({ input }) => input.join("")).join()], [
       status,
       sent,
     ]);
   }
-});
-
-Deno.test("fresh results are joined if a threshold explains their unequal number of classes", async () => {
-  using s = await start();
-  const labelsOf = (label: string): object[] =>
-    Array(label === "a" ? 1 : 2).fill({ label, score: 0.3 });
-  s.answerWith(({ input }) => ({ model: "m", data: input.map(labelsOf) }));
-  await classify(s, "ab");
-  assert.deepEqual(JSON.parse(s.last.text).data, ["a", "b"].map(labelsOf));
 });
 
 Deno.test("a classifier's first answer is not stored if the version has changed meanwhile", async () => {
