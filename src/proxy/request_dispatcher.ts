@@ -8,6 +8,7 @@ import { CallHomes } from "./answers/call_homes.ts";
 import { CallRouter } from "./answers/call_router.ts";
 import { LISTED } from "./apis/api_table.ts";
 import { type Endpoint, pathReason } from "./apis/endpoints.ts";
+import { requestDirectives } from "./apis/gateway_directives.ts";
 import { classify } from "./apis/request_kind.ts";
 import { InputBatch } from "./batches/input_batch.ts";
 import { passThrough } from "./calls/pass_through.ts";
@@ -57,10 +58,11 @@ export class RequestDispatcher {
   ): Promise<ProxyAnswer> {
     const { client, charge, report } = state;
     const { pacer, versions, explain, retention, refusedClients } = this.#parts;
-    const { target, base, endpoints, directives } = routed;
+    const { target, base, endpoints } = routed;
     const { proxyKeptNames } = this.#policy.config;
     const parsing = parseBody(routed, body, proxyKeptNames, pacer);
     const parsed = parsing instanceof Promise ? await parsing : parsing;
+    const directives = requestDirectives(routed.directives, target.headers, parsed, endpoints);
     const kind = classify(endpoints, parsed, (model) => this.#policy.optsIn(model, directives));
     // An upload is only hashed, which waits for its own time slices.
     const scannedBytes = parsed.fields ? body.length : Math.min(body.length, UNPACED_BYTES_MAX);

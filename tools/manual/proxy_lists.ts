@@ -6,6 +6,7 @@ import {
   SEQUENCED_INFERENCE,
   SERVER_STATE,
 } from "../../src/proxy/apis/endpoints.ts";
+import { GATEWAY_DIRECTIVES } from "../../src/proxy/apis/gateway_directives.ts";
 import { STATEFUL_FIELDS } from "../../src/proxy/apis/request_kind.ts";
 import { IGNORED_FIELDS } from "../../src/proxy/keys/hashed_fields.ts";
 import { MODEL_DETAILS } from "../../src/proxy/outcomes/request_purpose.ts";
@@ -19,6 +20,7 @@ import { patternTexts } from "./pattern_texts.ts";
 export const PROXY_LISTS: Readonly<Record<string, () => string>> = {
   "stateful": statefulFields,
   "ignored-fields": ignoredFields,
+  "gateway-directives": gatewayDirectives,
   "allowed-paths": allowedPaths,
 };
 
@@ -44,6 +46,13 @@ function statefulFields(): string {
 
 function ignoredFields(): string {
   return IGNORED_FIELDS.map((name) => `- ${code(name)}, ${IGNORED_PARTS[name]}`).join("\n");
+}
+
+function gatewayDirectives(): string {
+  const rows = GATEWAY_DIRECTIVES.map(({ maker, place, name, value, equivalent }) =>
+    `| ${maker} | the ${place} ${code(`${name}: ${value}`)} | ${code(equivalent)} |`
+  );
+  return ["| defined by | in a request | counts as |", "|---|---|---|", ...rows].join("\n");
 }
 
 function allowedPaths(): string {

@@ -5,6 +5,7 @@ import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
+import { sharedWithNewId, storedWithNewId } from "../content/response_id.ts";
 import { AnswerKeys } from "../keys/answer_keys.ts";
 import type { Piece, ProxyAnswer } from "../messages/answer_source.ts";
 import type { Bytes } from "../messages/body_source.ts";
@@ -13,7 +14,7 @@ import { ProxyError } from "../messages/proxy_error.ts";
 import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
-import { acceptsOldAnswer, isLive, refreshes } from "../policy/request_policy.ts";
+import { acceptsOldAnswer, isLive, needsNewId, refreshes } from "../policy/request_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { isOutage, withStaleHint } from "../revalidation/stale_if_error.ts";
 import { ageS } from "../store/cache_entry.ts";
@@ -21,10 +22,10 @@ import { type FoundEntry, lookUpAnswer, type Miss, OUTDATED } from "./answer_loo
 import { cancelCheck } from "./answer_review.ts";
 import { callOf, type CallRequest } from "./call_request.ts";
 import type { CallRouter } from "./call_router.ts";
+import { costOf } from "./earlier_entries.ts";
 import { type Following, hasOwnCall, type Joined } from "./running_calls.ts";
 import { SentBodies } from "./sent_bodies.ts";
 import type { CallHead } from "./shared_answer.ts";
-import { costOf } from "./stored_usage.ts";
 import { withZeroUsage } from "./zero_usage.ts";
 
 type JoinedCall = Extract<Joined, { kind: "head" }>;
@@ -104,7 +105,10 @@ export class AnswerCache {
         following.close();
         return { kind: "bypass", reason: "answer" };
       }
-      const answer = await respondWithCall(joined.head, following);
+      let answer = await respondWithCall(joined.head, following);
+      if (joined.isCollapsed && needsNewId(request, this.#parts.isRecording)) {
+        answer = sharedWithNewId(answer, request.charge);
+      }
       const own = id === undefined
         ? null
         : await whilePresent(withOwnId(answer, id, request.charge), following, request.client);
@@ -138,10 +142,11 @@ export class AnswerCache {
   }
 
   #respondWithHit(
-    { api, report, model, content, charge }: CacheableRequest,
+    request: CacheableRequest,
     { key, entry, isSpent, isStale }: FoundEntry,
   ): ProxyAnswer | Promise<ProxyAnswer> {
-    const { statistics, pacer, zeroesHitUsage } = this.#parts;
+    const { api, report, model, content, charge } = request;
+    const { statistics, pacer, zeroesHitUsage, isRecording } = this.#parts;
     const { description } = entry;
     const id = content?.requestId;
     const savedCount = isSpent ? 0 : 1;
@@ -154,9 +159,10 @@ export class AnswerCache {
       savedCount,
       isStale,
     });
-    if (!isSpent) statistics.saved(model, costOf(api, key, entry));
-    if (!zeroesHitUsage) return hitAnswer(description.headers, [entry.body], id);
-    return pacer.run(withZeroUsage(api, entry, charge)).then(({ headers, body }) =>
+    if (!isSpent) statistics.saved(model, costOf(request, key, entry));
+    const own = needsNewId(request, isRecording) ? storedWithNewId(entry, charge) : entry;
+    if (!zeroesHitUsage) return hitAnswer(own.description.headers, [own.body], id);
+    return pacer.run(withZeroUsage(api, own, charge)).then(({ headers, body }) =>
       hitAnswer(withTokensSaved(headers, savedCount * description.tokens), body, id)
     );
   }

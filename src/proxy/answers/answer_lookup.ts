@@ -9,6 +9,7 @@ import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { type DueReview, reviewAnswer } from "./answer_review.ts";
+import { defeatsRetries } from "./earlier_entries.ts";
 import type { SentBodies } from "./sent_bodies.ts";
 
 export type Lookup =
@@ -102,7 +103,7 @@ function readInTurn(
 }
 
 function lookupOf(
-  { versions }: ProxyParts,
+  parts: ProxyParts,
   request: CacheableRequest,
   key: string,
   value: ReadResult,
@@ -113,9 +114,10 @@ function lookupOf(
   if (typeof value === "number") return { kind: "large", key, bytes: value };
   const entry = decodeAnswer(value, charge);
   if (entry === null) return ABSENT;
-  const verdict = judgeEntry(versions, request, entry);
+  const verdict = judgeEntry(parts.versions, request, entry);
   if (verdict === "stateful") return { kind: "bypass", reason: verdict };
   if (verdict !== "hit") return verdict === "outdated" ? OUTDATED : ABSENT;
+  if (defeatsRetries(parts, request, key, entry)) return ABSENT;
   const bytes = entry.body.length;
   if (bytes <= bytesMax) return { kind: "hit", key, entry };
   charge.freeBlocks();

@@ -1,5 +1,6 @@
 // The request for the model call of a whole answer.
-import { expectedText, valueAt } from "../apis/request_kind.ts";
+import { termsOf } from "../apis/answer_terms.ts";
+import { valueAt } from "../apis/request_kind.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { StreamEnd } from "../policy/answer_check.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
@@ -55,7 +56,7 @@ export function callOf(
     isProbe,
     isAboutUrl: !isRecording && fetchesUrl(request, request),
     choices: Math.max(1, ...counts),
-    text: expectedText(request, generation),
+    terms: termsOf(request, generation),
     isStreamed: (valueAt(request, "stream") ?? generation?.streamsByDefault) === true,
     streamEnd: streamEndOf(request),
     responseFormat: request.api.hasVectors

@@ -8,6 +8,8 @@
 // hold none of the buffers that other calls need. While they fill its allowance, none is kept whole.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { apiNamed } from "../apis/api_table.ts";
+import { requestDirectives } from "../apis/gateway_directives.ts";
+import { fieldsOf } from "../apis/request_kind.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import { Call } from "../calls/call.ts";
 import type { CallEnding, CallEntries, CallOwner } from "../calls/call_owner.ts";
@@ -43,6 +45,7 @@ import {
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { cancelCheck, confirmAnswer, failCheck } from "./answer_review.ts";
 import type { CallRequest } from "./call_request.ts";
+import { defeatsRetries } from "./earlier_entries.ts";
 
 export interface CallHead {
   readonly status: number;
@@ -121,12 +124,16 @@ export class SharedAnswer implements CallOwner {
   async lookUp(keys: readonly string[]): Promise<readonly string[]> {
     const entry = await this.#read(keys[0]);
     const { apiName, upstream } = this.request;
+    const { headers } = upstream;
+    const parsed = { body: this.#body, fields: fieldsOf(this.#body) };
     const request = {
       ...this.request,
+      ...parsed,
       api: apiNamed(apiName),
-      directives: cacheDirectives(upstream.headers),
+      directives: requestDirectives(cacheDirectives(headers), headers, parsed, []),
     };
     if (entry === null || judgeEntry(this.#parts.versions, request, entry) !== "hit") return keys;
+    if (defeatsRetries(this.#parts, request, keys[0], entry)) return keys;
     this.#substitute = entry.body;
     return [];
   }
@@ -197,6 +204,7 @@ export class SharedAnswer implements CallOwner {
       headers: storedHeaders(headers),
       named: check.named,
       ...this.request.isAboutUrl && { isAboutUrl: true },
+      ...apiNamed(apiName).generation && check.doubt === null && { meetsTerms: true },
       ...check.isKept && { isKept: true },
       ...hitLimits(this.#parts, head, check.expiresAtMs),
       ...this.request.isListed && isUntyped(headers) && { hadLength: true },

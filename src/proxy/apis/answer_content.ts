@@ -8,6 +8,7 @@ import {
   shortValue,
   type Span,
   typeOf,
+  wholeSpan,
 } from "../messages/json_spans.ts";
 import { FIELDS_MAX, INPUTS_MAX } from "../resources/proxy_limits.ts";
 import type { JsonObject } from "./api.ts";
@@ -20,9 +21,12 @@ export const TEXT_FIELDS: ReadonlySet<string> = new Set(
 /** The fields that an outline keeps: they lead to text, arguments, sources, or what expires. */
 const OUTLINED_FIELDS: ReadonlySet<string> = TEXT_FIELDS.union(
   new Set(
-    "tool_calls function function_call audio stop_details resumption annotations".split(" "),
+    `tool_calls function function_call functionCall toolUse audio stop_details resumption
+     annotations`.split(/\s+/),
   ),
 );
+/** The fields that may hold a call's arguments as an object. */
+const ARGUMENT_FIELDS: readonly string[] = ["arguments", "input", "args"];
 /** The fields that list searches or tools which the model server has run. */
 const TOOL_LISTS: readonly string[] = [
   "search_results", // Perplexity
@@ -40,6 +44,7 @@ const FAILED_NATIVE_REASON =
   /error|fail|abort|cancel|timeout|overload|malformed|unexpected|^other$/i;
 /** Stands for a long value. */
 const LONG = "...";
+const OPEN_OBJECT: number = 123;
 export const OUTLINE_DEPTH_MAX = 7;
 
 /** Whether a text, list or object has content. Servers written in Go send objects of empty values. */
@@ -107,8 +112,16 @@ function outlineMember(
   depth: number,
 ): unknown {
   const { name } = member;
-  if (name !== "arguments") {
+  if (name === "arguments" && typeOf(body, member) === "string") return outline(body, member, true);
+  if (!ARGUMENT_FIELDS.includes(name)) {
     return outline(body, member, keepsText, OUTLINED_FIELDS.has(name) ? depth : Infinity);
   }
-  return typeOf(body, member) === "string" ? outline(body, member, true) : {};
+  const names = fieldNames(body, member);
+  return names && Object.fromEntries(names.map((each) => [each, LONG]));
+}
+
+/** Returns the names of a value's fields, or null if it is an object with too many to list. */
+export function fieldNames(json: Uint8Array, span: Span = wholeSpan(json)): string[] | null {
+  if (json[span.start] !== OPEN_OBJECT) return [];
+  return membersOf(json, span, FIELDS_MAX)?.map(({ name }) => name) ?? null;
 }

@@ -84,8 +84,14 @@ export interface Generation {
   readonly choiceCount?: readonly FieldPath[];
   /** The spellings of its limit on tokens. */
   readonly tokenLimit: readonly FieldPath[];
+  /** A field with which the request has a low limit on tokens by default. */
+  readonly limitedBy?: string;
   /** The fields that ask for JSON, with a schema or with a name such as `json_object`. */
   readonly jsonFormat: readonly FieldPath[];
+  /** The places of that JSON's schema. */
+  readonly jsonSchema: readonly FieldPath[];
+  /** The fields that may require a tool call. */
+  readonly toolChoice?: readonly FieldPath[];
   /** Its fields that keep state or take actions, in addition to those of all APIs. */
   readonly stateful?: readonly string[];
   /** Set if the IDs of tool calls only pair calls with results. Cohere's answers cite them. */

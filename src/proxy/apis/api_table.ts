@@ -52,6 +52,7 @@ const OLLAMA: Generation = {
   temperature: ["options.temperature"],
   tokenLimit: ["options.num_predict"],
   jsonFormat: ["format"],
+  jsonSchema: ["format"],
   callFormat: "messages",
   streamsByDefault: true,
   reason: "done_reason",
@@ -61,6 +62,8 @@ const ANTHROPIC: Generation = {
   temperature: ["temperature"],
   tokenLimit: ["max_tokens"],
   jsonFormat: ["output_config.format.type", "output_format.type"],
+  jsonSchema: ["output_config.format.schema", "output_format.schema"],
+  toolChoice: ["tool_choice"],
   callFormat: "messages",
   addedTools: {
     types: ["tool_addition"],
@@ -77,6 +80,13 @@ const GEMINI: Generation = {
   choiceCount: inGeminiConfig("candidateCount", "candidate_count"),
   tokenLimit: inGeminiConfig("maxOutputTokens", "max_output_tokens"),
   jsonFormat: inGeminiConfig("responseMimeType", "response_mime_type"),
+  jsonSchema: inGeminiConfig(
+    ...["responseSchema", "response_schema"],
+    ...["responseJsonSchema", "response_json_schema"],
+  ),
+  toolChoice: ["toolConfig", "tool_config"].flatMap((config) =>
+    ["functionCallingConfig", "function_calling_config"].map((name) => `${config}.${name}`)
+  ),
   callFormat: "gemini",
   toolFields: ["functionDeclarations", "function_declarations", "computerUse", "computer_use"],
   choices: "candidates",
@@ -101,6 +111,7 @@ export const LLAMA_COMPLETION: Api = {
     temperature: ["temperature"],
     tokenLimit: ["n_predict", "max_tokens"],
     jsonFormat: ["json_schema"],
+    jsonSchema: ["json_schema"],
     reason: "stop_type",
     goodReasons: ["eos", "word"],
   },
@@ -109,6 +120,8 @@ export const LLAMA_COMPLETION: Api = {
   otherUsage: LLAMA_OTHER_USAGE,
 };
 const INDEXED = { kind: "texts", outputs: "data", vector: "embedding", isIndexed: true } as const;
+/** The fields in which vLLM, SGLang and llama.cpp take a schema. */
+const BARE_SCHEMAS = ["guided_json", "structured_outputs.json", "json_schema"];
 const VLLM_ENCODINGS = ["bytes", "bytes_only"];
 const BEDROCK = { paths: ["/model/*/invoke"], encodesModel: true } as const;
 
@@ -166,10 +179,11 @@ export const APIS: readonly Api[] = [{
     temperature: ["temperature"],
     choiceCount: ["n"],
     tokenLimit: ["max_tokens", "max_completion_tokens", "n_predict"],
-    jsonFormat: [
-      "response_format.type",
-      ...["guided_json", "structured_outputs.json", "json_schema"], // vLLM, SGLang and llama.cpp
-    ],
+    // The default at `/completions` is 16 tokens.
+    limitedBy: "prompt",
+    jsonFormat: ["response_format.type", ...BARE_SCHEMAS],
+    jsonSchema: ["response_format.json_schema.schema", "response_format.schema", ...BARE_SCHEMAS],
+    toolChoice: ["tool_choice", "function_call"],
     callFormat: "messages",
     choices: "choices",
     reason: "finish_reason",
@@ -195,6 +209,8 @@ export const APIS: readonly Api[] = [{
     temperature: ["temperature"],
     tokenLimit: ["max_output_tokens"],
     jsonFormat: ["text.format.type"],
+    jsonSchema: ["text.format.schema"],
+    toolChoice: ["tool_choice"],
     callFormat: "responses",
     addedTools: { types: ["additional_tools", "tool_search_output"], paths: ["input.tools"] },
     mayBeKept: true,
@@ -253,6 +269,8 @@ export const APIS: readonly Api[] = [{
     temperature: ["temperature"],
     tokenLimit: ["max_tokens"],
     jsonFormat: ["response_format.type"],
+    jsonSchema: ["response_format.json_schema", "response_format.schema"],
+    toolChoice: ["tool_choice"],
     streamsWithNoCache: true,
     reason: "finish_reason",
     goodReasons: ["complete", "stop_sequence", "tool_call"],
@@ -268,6 +286,7 @@ export const APIS: readonly Api[] = [{
     temperature: ["temperature"],
     tokenLimit: ["max_tokens"],
     jsonFormat: ["response_format.type"],
+    jsonSchema: ["response_format.schema"],
     stateful: ["conversation_id", "connectors"],
     streamsWithNoCache: true,
     reason: "finish_reason",
@@ -292,6 +311,8 @@ export const APIS: readonly Api[] = [{
     temperature: ["inferenceConfig.temperature"],
     tokenLimit: ["inferenceConfig.maxTokens"],
     jsonFormat: ["outputConfig.textFormat.type"],
+    jsonSchema: ["outputConfig.textFormat.structure.jsonSchema.schema"],
+    toolChoice: ["toolConfig.toolChoice"],
     callFormat: "converse",
     tools: "toolConfig.tools",
     toolFields: ["toolSpec", "cachePoint"],

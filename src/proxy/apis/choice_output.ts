@@ -37,9 +37,10 @@ export class ChoiceOutput {
     return !this.#hasText && !this.hasNonText;
   }
 
-  /** Call it at the end, and only if the text is kept. */
-  isJson(): boolean {
-    return jsonErrorOffset(Buffer.from(this.#text)) < 0;
+  /** Returns the text, or null unless it is JSON. Call it at the end, and only if the text is kept. */
+  json(): Uint8Array | null {
+    const bytes: Uint8Array = Buffer.from(this.#text);
+    return jsonErrorOffset(bytes) < 0 ? bytes : null;
   }
 
   /** Reads a choice, or an answer or event of an API without choices. */

@@ -24,8 +24,6 @@ import { inputsOf, labelsOf } from "./request_inputs.ts";
 /** The fields of a JSON object. */
 export type Fields = ReadonlyMap<string, Member>;
 
-export type ExpectedText = "any" | "json" | "limitedJson";
-
 export interface ParsedBody {
   readonly body: Uint8Array;
   /** The top-level fields, or null unless the body is a JSON object. */
@@ -75,8 +73,6 @@ const CLIENT_TOOLS = new RegExp(
     "bash|text_editor|memory|tool_search(?:_tool_[a-z\\d]+)?)(?:_\\d{8})?$",
 );
 const ONLINE = /:online(?::|$)/;
-/** The name of a format, or a schema in a string. */
-const JSON_FORMAT: RegExp = /^(?:json(?:_object|_schema)?$|application\/json$|\s*\{)/;
 /** Where the servers on listed paths expect a temperature. */
 const LISTED_TEMPERATURES: readonly FieldPath[] = [
   "temperature",
@@ -169,22 +165,6 @@ function bypassReason(api: Api, request: ParsedBody, hasOptedIn: boolean): Bypas
   if (generation.warmingLimit && valueAt(request, generation.warmingLimit) === 0) return "stateful";
   if (hasServerTool(request, generation) || addsServerTool(request, generation)) return "stateful";
   return hasOptedIn || hasZeroTemperature(request, generation) ? null : "sampled";
-}
-
-/** Whether the answer's text has to be JSON. The request's own token limit may cut it short. */
-export function expectedText(
-  request: ParsedBody,
-  generation: Generation | undefined,
-): ExpectedText {
-  const asksForJson = (path: FieldPath): boolean => {
-    const span: Span | undefined = spanAt(request, path);
-    if (!isFilled(request.body, span)) return false;
-    const value: unknown = shortValue(request.body, span);
-    return typeof value !== "string" || JSON_FORMAT.test(value);
-  };
-  if (!generation?.jsonFormat.some(asksForJson)) return "any";
-  const hasLimit = generation.tokenLimit.some((path) => Number(valueAt(request, path)) > 0);
-  return hasLimit ? "limitedJson" : "json";
 }
 
 /** Whether the model draws each answer to a cacheable request at random. */

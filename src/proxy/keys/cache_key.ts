@@ -7,6 +7,7 @@ import { totalBytes } from "../../bytes/piecewise_bytes.ts";
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { modelPrefix } from "../../config/model_prefix.ts";
+import { isDirectiveHeader, omittedFields } from "../apis/gateway_directives.ts";
 import type { Input } from "../apis/request_inputs.ts";
 import { type Fields, hasZeroTemperature } from "../apis/request_kind.ts";
 import type { Edit, Member, Span } from "../messages/json_spans.ts";
@@ -72,8 +73,21 @@ export class CacheKeys {
 
   /** Returns the headers that the request's keys cover. */
   headersOf(request: KeyedRequest): readonly Header[] {
-    const hashed: Header[] = this.headers.of((request.content ?? request.upstream).headers);
+    const select = request.keepsDirectives ? this.headers.withDirectives : this.headers.of;
+    const hashed: Header[] = select((request.content ?? request.upstream).headers);
     return this.omitsInspectId(request) ? without(hashed, INSPECT_HEADER) : hashed;
+  }
+
+  /** Returns the request with its directives for a gateway in its keys, or null if none is left out. */
+  keepingDirectives(request: KeyedRequest): KeyedRequest | null {
+    const hasAny = request.upstream.headers.some(isDirectiveHeader) ||
+      omittedFields(request).length > 0;
+    if (!hasAny) return null;
+    const keeping: KeyedRequest = { ...request, keepsDirectives: true, edits: undefined };
+    // The directives may be kept or ignored in any case, and a refresh deletes the former keys.
+    const differs = this.headersOf(keeping).length > this.headersOf(request).length ||
+      this.editsOf(keeping).length < this.editsOf(request).length;
+    return differs ? keeping : null;
   }
 
   /** Whether the request has Inspect's header, and needs no sample of its own. */

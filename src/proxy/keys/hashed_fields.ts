@@ -1,6 +1,7 @@
 // Selects the fields of a request that are part of its cache key.
 import { memoized } from "../../bytes/memoized.ts";
 import type { Api } from "../apis/api.ts";
+import { omittedFields } from "../apis/gateway_directives.ts";
 import { type ParsedBody, type RequestKind, valueAt } from "../apis/request_kind.ts";
 import type { Edit } from "../messages/json_spans.ts";
 import { fieldRemovals, pathTree } from "./body_edits.ts";
@@ -9,7 +10,11 @@ import { callNumbers } from "./call_numbers.ts";
 export type EditedRequest =
   & ParsedBody
   & Pick<RequestKind, "api" | "isListed" | "labels" | "edits">
-  & Partial<Pick<RequestKind, "inputs">>;
+  & Partial<Pick<RequestKind, "inputs">>
+  & {
+    /** Set for a recording or a former key, which cover the directives for gateways. */
+    readonly keepsDirectives?: true;
+  };
 
 /** The fields that keys leave out by default. The manual lists them. */
 export const IGNORED_FIELDS = ["prompt_cache_key", "keep_alive", "tool_call_id"] as const;
@@ -36,6 +41,9 @@ export function editsOf(
   if (labels) paths += ` ${api.list!.labels}`;
   if (fields.has("prompt_cache_key") && mayIgnore("prompt_cache_key")) paths += " prompt_cache_key";
   if (keepsModel(valueAt(request, "keep_alive")) && mayIgnore("keep_alive")) paths += " keep_alive";
+  for (const path of request.keepsDirectives ? [] : omittedFields(request)) {
+    if (!kept.includes(path.split(".")[0])) paths += ` ${path}`;
+  }
   let edits = paths === "" ? [] : fieldRemovals(request, treeOf(paths));
   if (inputs) {
     edits = edits.filter(({ start, end }) => end <= inputs[0].start || start >= inputs.at(-1)!.end);

@@ -8,6 +8,7 @@
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
+import { isDirectiveHeader } from "../apis/gateway_directives.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 
 /** The header with which the manual numbers the samples of one prompt. */
@@ -97,11 +98,18 @@ export class HashedHeaders {
   }
 
   readonly of = remembered(this.#of.bind(this));
+  /** Returns those of `of()`, and the directives for gateways. */
+  readonly withDirectives = remembered(this.#withDirectives.bind(this));
   /** Returns those of `of()`, and the credentials that the setting keeps out of the key. */
   readonly withCredentials = remembered(this.#withCredentials.bind(this));
   readonly ofFirstKeys = remembered(this.#ofFirstKeys.bind(this));
 
   #of(headers: readonly Header[]): Header[] {
+    return this.#withDirectives(headers)
+      .filter((header) => !isDirectiveHeader(header) || this.kept.includes(header[0]));
+  }
+
+  #withDirectives(headers: readonly Header[]): Header[] {
     const hashed: Header[] = [];
     for (const header of headers) {
       if (this.#isIgnored(header[0])) continue;

@@ -139,7 +139,7 @@ export function cacheDirectives(headers: readonly Header[]): CacheDirectives {
   return value === undefined ? NO_DIRECTIVES : parseDirectives(value);
 }
 
-function parseDirectives(value: string): CacheDirectives {
+export function parseDirectives(value: string): CacheDirectives {
   const items = listItems(value);
   const maxAgeS = secondsOf(items, /^max-age="?(\d+)"?$/) ?? Infinity;
   return {

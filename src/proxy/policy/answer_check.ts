@@ -8,11 +8,13 @@ import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import {
   audioExpiryMs,
+  fieldNames,
   hasExpiringToken,
   listsServerTools,
   outline,
   reportsError,
 } from "../apis/answer_content.ts";
+import { type AnswerTerms, lacksField, NO_TERMS } from "../apis/answer_terms.ts";
 import {
   type Api,
   type JsonObject,
@@ -21,9 +23,8 @@ import {
   usageFields,
 } from "../apis/api.ts";
 import { LIMIT_REASONS, LISTED, LLAMA_COMPLETION, REFUSED_REASONS } from "../apis/api_table.ts";
-import { CallArguments } from "../apis/call_arguments.ts";
 import { ChoiceOutput } from "../apis/choice_output.ts";
-import type { ExpectedText } from "../apis/request_kind.ts";
+import { ToolCalls } from "../apis/tool_calls.ts";
 import { hasFaultyVector } from "../apis/vector_check.ts";
 import { isObject, parseJson, shortValue, typeOf, wholeSpan } from "../messages/json_spans.ts";
 import { EVENT_STREAM, LINE_STREAM } from "../messages/stream_types.ts";
@@ -45,13 +46,13 @@ export const DONE = "[DONE]";
 export type StreamEnd = "event" | "choices" | "usage";
 
 /** Why a retry of a complete answer may do better: these are the `UnstoredReason`s of its content. */
-export type Doubt = "refused" | "empty" | "not-json" | "tools";
+export type Doubt = "refused" | "empty" | "not-json" | "tools" | "cut" | "no-call" | "no-field";
 
 interface Choice {
   /** Empty until the choice has finished. */
   reason: string;
   readonly output: ChoiceOutput;
-  readonly calls: CallArguments;
+  readonly calls: ToolCalls;
 }
 
 export class AnswerCheck {
@@ -83,7 +84,7 @@ export class AnswerCheck {
   #api: Api;
   readonly #type: string;
   readonly #choicesMin: number;
-  readonly #expected: ExpectedText;
+  readonly #terms: AnswerTerms;
   readonly #feed: ((text: string) => void) | null = null;
   /** The choices by their index. */
   readonly #choices = new Map<unknown, Choice>();
@@ -95,10 +96,10 @@ export class AnswerCheck {
   #hasFinalUsage = false;
 
   /** `type` is the answer's content type, and `choicesMin` the number that the request asks for. */
-  constructor(api: Api, type: string, choicesMin = 1, expected: ExpectedText = "any") {
+  constructor(api: Api, type: string, choicesMin = 1, terms: AnswerTerms = NO_TERMS) {
     this.#api = api;
     this.#type = type;
-    this.#expected = expected;
+    this.#terms = terms;
     this.#choicesMin = api.generation ? choicesMin : 0;
     this.#usageFields = usageFields(api);
     if (api.generation && LINE_STREAM.test(type)) {
@@ -167,7 +168,7 @@ export class AnswerCheck {
     if (short === undefined && jsonErrorOffset(body) >= 0) return false;
     if (!generation && typeOf(body, span) === "array") return outputs?.includes("") ?? true;
     const answer = short ??
-      (hasVectors ? parseJson(body) : outline(body, span, this.#expected !== "any"));
+      (hasVectors ? parseJson(body) : outline(body, span, this.#terms.jsonFields !== null));
     if (isObject(answer)) {
       this.#read(answer);
       if (generation?.mayBeKept) this.isKept = answer.store === true;
@@ -187,18 +188,28 @@ export class AnswerCheck {
       .some(({ reason, output }) => output.isEmpty && OUTPUT_REASONS.test(reason));
     // A retry would reach the token limit too.
     this.isSingleUse ||= this.#choices.values()
-      .some(({ reason, calls }) => calls.finish() && !LIMIT_REASONS.includes(reason));
+      .some(({ reason, calls }) => calls.areMalformed() && !LIMIT_REASONS.includes(reason));
     for (const choice of this.#choices.values()) this.doubt ??= this.#doubtAbout(choice);
     return !this.hasFailed && this.#haveChoicesFinished();
   }
 
-  #doubtAbout({ reason, output }: Choice): Doubt | null {
+  #doubtAbout({ reason, output, calls }: Choice): Doubt | null {
+    const { hasLimit, mayBeCut, jsonFields, needsCall, calledTool, toolFields } = this.#terms;
+    const isCut = LIMIT_REASONS.includes(reason);
     if (output.hasRefusal || REFUSED_REASONS.includes(reason)) return "refused";
     if (output.listsTools) return "tools";
     if (output.isEmpty) return output.hasScores ? null : "empty";
-    if (this.#expected === "any" || output.hasNonText) return null;
-    const isCutAsAsked = this.#expected === "limitedJson" && LIMIT_REASONS.includes(reason);
-    return isCutAsAsked || output.isJson() ? null : "not-json";
+    if (isCut && hasLimit) return null;
+    if (isCut && !mayBeCut) return "cut";
+    if (output.hasNonText) {
+      if (calledTool !== null && calls.areOfOtherTools(calledTool)) return "no-call";
+      return calls.lackField(new Map(toolFields)) ? "no-field" : null;
+    }
+    if (needsCall) return "no-call";
+    if (jsonFields === null) return null;
+    const json = output.json();
+    if (json === null) return "not-json";
+    return lacksField(fieldNames(json), jsonFields) ? "no-field" : null;
   }
 
   #haveChoicesFinished(): boolean {
@@ -300,8 +311,8 @@ export class AnswerCheck {
     }
     const choice = this.#choices.getOrInsertComputed(index, () => ({
       reason: "",
-      output: new ChoiceOutput(this.#expected !== "any"),
-      calls: new CallArguments(),
+      output: new ChoiceOutput(this.#terms.jsonFields !== null),
+      calls: new ToolCalls(),
     }));
     choice.output.read(part);
     choice.calls.read(part);

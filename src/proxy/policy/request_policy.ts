@@ -70,6 +70,12 @@ export function needsOwnState({ api, hasOptedIn }: RequestKind, body: ParsedBody
   return api.generation?.mayBeKept === true && !hasOptedIn && valueAt(body, "store") !== false;
 }
 
+/** Whether another request's response has to get a new ID. A replay from the cache keeps its bytes. */
+export function needsNewId(request: CacheableRequest, isRecording: boolean): boolean {
+  return request.api.generation?.mayBeKept === true && valueAt(request, "store") === false &&
+    !(isRecording && request.directives.onlyIfCached);
+}
+
 /** Stateful requests, and lists of models that serve as health checks, replay only on request. */
 export function isLive({ api, bypass, directives }: CacheableRequest): boolean {
   return !directives.onlyIfCached &&
@@ -78,7 +84,5 @@ export function isLive({ api, bypass, directives }: CacheableRequest): boolean {
 
 /** Whether the request calls the model even if it has an entry. */
 export function refreshes(request: CacheableRequest): boolean {
-  const { api, directives } = request;
-  const ignoresNoCache = api.generation?.streamsWithNoCache && valueAt(request, "stream") === true;
-  return isLive(request) || (ignoresNoCache ? directives.maxAgeS === 0 : directives.refreshes);
+  return isLive(request) || request.directives.refreshes;
 }

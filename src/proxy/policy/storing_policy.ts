@@ -1,8 +1,8 @@
 // Decides whether an answer may be stored: by its status and headers, and a whole answer also by its
 // content. A batch's outputs are judged in batches/request_call.ts.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import type { AnswerTerms } from "../apis/answer_terms.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
-import type { ExpectedText } from "../apis/request_kind.ts";
 import type { CacheKeys } from "../keys/cache_key.ts";
 import { cacheDirectives, headerValue, listItems } from "../messages/proxy_headers.ts";
 import { isStreamType } from "../messages/stream_types.ts";
@@ -21,7 +21,7 @@ export interface ExpectedAnswer {
   readonly apiName: string;
   readonly isListed: boolean;
   readonly choices: number;
-  readonly text: ExpectedText;
+  readonly terms: AnswerTerms;
   readonly isStreamed: boolean;
   /** What completes a stream, if the transport proves the end of its body. */
   readonly streamEnd: StreamEnd;
@@ -105,7 +105,7 @@ export class AnswerInspection {
     const isStream = isStreamType(type);
     const api = isListed && !isStream ? LISTED : apiNamed(apiName);
     this.#parts = parts;
-    this.check = new AnswerCheck(api, type, choices, request.text);
+    this.check = new AnswerCheck(api, type, choices, request.terms);
     // Gemini may stream with the content type of plain JSON.
     this.isLive = isStream || isStreamed && api.generation?.streamsByDefault === true;
     const mayFlow = api.shape !== undefined || isListed && SPEECH_URL.test(upstream.url);

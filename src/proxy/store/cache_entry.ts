@@ -54,6 +54,8 @@ export interface AnswerDescription extends Description {
   named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
+  /** Set if a generated answer is known to meet its request's terms. Absent up to 0.11.0. */
+  readonly meetsTerms?: true;
   /** Set if the model server has fetched an input from a URL. */
   readonly isAboutUrl?: true;
   /** Set if an answer on a listed path had a Content-Length, but no Content-Type. */

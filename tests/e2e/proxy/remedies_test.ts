@@ -121,6 +121,8 @@ const REMEDIES: readonly Remedy[] = [
     ...asking(CHAT, chat("a", { max_tokens: 1 })),
     answer: (call) => sendJson(call, call.json.max_tokens > 1 ? GOOD : { choices: [{ finish_reason: "length" }] }),
   }, asking(CHAT, chat("a", { max_tokens: 9 }))],
+  ["unstored-cut", "set a limit",
+    answering({ choices: [{ text: "a", finish_reason: "length" }] }), asking(CHAT, chat("a", { max_tokens: 9 }))],
   ["unstored-vary", "--proxy-keep-in-key", VARIED, flagged("--proxy-keep-in-key", "baggage")],
   ["unstored-vary", "--proxy-ignore-header", VARIED, flagged("--proxy-ignore-header", "baggage")],
   ["unstored-shape", "--proxy-cache-path",

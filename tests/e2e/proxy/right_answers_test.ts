@@ -56,7 +56,8 @@ Deno.test("the proxy stores only right answers", async (t) => {
             model.behave = ({ response }) =>
               response.writeHead(200, stream ? EVENT_HEADERS : {})
                 .end(text.replace(usual, JSON.stringify(reason)));
-            const ask = () => proxy.post(`/v1/${api}`, chat(`${reason}`, { stream }));
+            const ask = () =>
+              proxy.post(`/v1/${api}`, chat(`${reason}`, { stream, max_tokens: 9 }));
             const [first, second] = [await ask(), await ask()];
             assert.deepEqual([second.text, second.isCut], [first.text, false]);
             const isGood = (good as readonly unknown[]).includes(reason);

@@ -32,7 +32,7 @@ const events = (
 const OLLAMA = { model: "m", prompt: "a", messages: [{}], options: { temperature: 0 } };
 const TOKEN = { response: "é", done: false },
   DONE = { done: true, done_reason: "stop", prompt_eval_count: 3, eval_count: 4 };
-const GEMINI = { contents: [{}], generationConfig: { temperature: 0 } };
+const GEMINI = { contents: [{}], generationConfig: { temperature: 0, maxOutputTokens: 9 } };
 const GENERATE = "/v1beta/models/m:generateContent",
   STREAM = "/v1beta/models/m:streamGenerateContent";
 const candidate = (finishReason?: string) => ({

@@ -88,8 +88,15 @@ export const SDK_CALLS = {
     openai.chat.completions.create({ ...chat(prompt), temperature: 1 }),
   "OpenAI streamed chat": async ({ openai }, prompt) =>
     await Array.fromAsync(await openai.chat.completions.create({ ...chat(prompt), stream: true })),
-  "OpenAI response": ({ openai }, input) =>
-    openai.responses.create({ model: "m", temperature: 0, input, store: false }),
+  "OpenAI response": async ({ openai }, input) => {
+    const answer = await openai.responses.create({
+      model: "m",
+      temperature: 0,
+      input,
+      store: false,
+    });
+    return { ...answer, id: typeof answer.id };
+  },
   "OpenAI stored response": async ({ openai }, input) => {
     const { id, ...rest } = await openai.responses.create({ model: "m", temperature: 0, input });
     await openai.responses.delete(id);

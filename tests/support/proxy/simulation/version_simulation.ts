@@ -42,6 +42,7 @@ export class VersionSimulation implements Disposable {
   setBackMs = 0;
   /** Ends the requests that are sent while it is set. */
   signal: AbortSignal | null = null;
+  onResponse: (headers: Headers, text: string) => void = () => {};
   /** By default no vector is drawn for an audit. */
   random = (): number => 0.5;
   /** The number of model calls by the `x-request-id` that `start()` gives each request. */
@@ -158,6 +159,7 @@ export class VersionSimulation implements Disposable {
     // The proxy frees each piece once the runtime would have sent it.
     for await (const piece of response.body ?? []) text += decoder.decode(piece, { stream: true });
     this.last = { status, text, cacheStatus };
+    this.onResponse(response.headers, text);
     return status === 429 ? "429" : outcomeOf(cacheStatus, text);
   }
 

@@ -1,0 +1,51 @@
+// What the entries of earlier releases do not record, and so has to be read from their bodies: the
+// output's share of the tokens up to 0.4.0, and whether they meet their request's terms up to 0.11.0.
+import { termsOf } from "../apis/answer_terms.ts";
+import { headerValue } from "../messages/proxy_headers.ts";
+import { AnswerCheck, type Doubt } from "../policy/answer_check.ts";
+import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import type { StoringParts } from "../policy/storing_policy.ts";
+import type { AnswerDescription, Cost, Entry } from "../store/cache_entry.ts";
+
+type Request = Pick<CacheableRequest, "api" | "body" | "fields" | "directives">;
+type Answer = Entry<AnswerDescription>;
+type Findings = Pick<AnswerCheck, "outputTokens" | "doubt">;
+
+const BREACHES: readonly (Doubt | null)[] = ["cut", "no-call", "no-field"];
+/** The number of earlier entries whose findings a thread remembers, to parse each only once. */
+const REMEMBERED_MAX: number = 4096;
+const remembered: Map<string, Findings> = new Map();
+
+export function costOf(request: Request, key: string, entry: Answer): Cost {
+  const { description } = entry;
+  const { tokens, outputTokens, modelMs } = description;
+  if (outputTokens !== undefined || request.api.inputUsage === undefined) return description;
+  const found: number = findingsOf(request, key, entry).outputTokens;
+  return { tokens, outputTokens: Math.min(tokens, found), modelMs };
+}
+
+/** Whether an entry breaks its request's terms. A replay gets it all the same. */
+export function defeatsRetries(
+  { isRecording }: Pick<StoringParts, "isRecording">,
+  request: Request,
+  key: string,
+  entry: Answer,
+): boolean {
+  if (entry.description.meetsTerms || request.api.generation === undefined) return false;
+  if (isRecording || request.directives.onlyIfCached) return false;
+  return BREACHES.includes(findingsOf(request, key, entry).doubt);
+}
+
+function findingsOf(request: Request, key: string, { description, body }: Answer): Findings {
+  if (remembered.size >= REMEMBERED_MAX) remembered.clear();
+  return remembered.getOrInsertComputed(`${key} ${description.storedAtMs}`, () => {
+    const { api } = request;
+    const type: string = headerValue(description.headers, "content-type") ?? "";
+    const check: AnswerCheck = new AnswerCheck(api, type, 1, termsOf(request, api.generation));
+    if (check.hasEvents) {
+      check.feed(body);
+      check.isStreamComplete("choices");
+    } else check.isBodyComplete(body);
+    return { outputTokens: check.outputTokens, doubt: check.doubt };
+  });
+}
