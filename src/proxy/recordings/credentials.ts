@@ -99,6 +99,8 @@ export class Credentials {
   /** Looks at a field that is not left out. `json` is its value. */
   inspectField(name: string, json: string): void {
     const folded = foldedName(name);
+    // Such a string is masked.
+    if (/password$/i.test(name) && json.startsWith('"')) return;
     const isSuspect = SUSPECT_NAME.test(folded);
     if (!isSuspect && !LOGIN_NAME.test(folded)) return;
     const text = isSuspect ? STRING_VALUE.exec(json)?.[1] : randomTextIn(json);

@@ -145,6 +145,7 @@ export class Recorder {
     if (!folder.isCertain(matched, index)) await folder.scanned;
     for (;;) {
       if (this.#calls.has(key)) await this.#calls.get(key)!.get(0)?.endIfHung();
+      folder.claim(matched);
       const files = folder.answersTo(matched);
       const last = this.#isReplay ? files.at(-1) : undefined;
       const file = isSequenced ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
@@ -313,5 +314,6 @@ export class Recorder {
 
 /** Equal requests share the numbers of a sequence, but a call only if all their headers are equal. */
 function callKeyOf({ matched, isSequenced }: KnownRequest): string {
-  return isSequenced ? matched.key : `${matched.key} ${matched.unmatchedHeaders}`;
+  const key = `${matched.key} ${matched.digests}`;
+  return isSequenced ? key : `${key} ${matched.unmatchedHeaders}`;
 }

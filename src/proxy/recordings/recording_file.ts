@@ -15,10 +15,14 @@
 // `replaces` is optional, and keeps tests from getting each other's IDs. If one of three equal
 // requests is recorded again, its file replaces all three and has `"replaces": 3`. The next run
 // with `--proxy-record` then records all three again.
+//
+// `digests` is optional, and tells the file from others whose requests differ only in masked text; see
+// `secret_digests.ts`. Such a file has version 2, because a reader must not ignore the field.
 import { isUtf8 } from "node:buffer";
 import type { Bytes } from "../messages/body_source.ts";
 import { isObject, parseJson } from "../messages/json_spans.ts";
 import { type Header, headerValue } from "../messages/proxy_headers.ts";
+import type { Digests } from "./secret_digests.ts";
 
 /** A request without its credentials, and without the parts that matching ignores. */
 export interface RecordedRequest {
@@ -40,11 +44,13 @@ export interface Recording {
   readonly sequence: number;
   /** The length of the sequence that this one has replaced, if its answers issue IDs, or else 0. */
   readonly replaces: number;
+  /** Empty unless another file has the same masked request. */
+  readonly digests: Digests;
   readonly request: RecordedRequest;
   readonly response: RecordedAnswer;
 }
 
-const FORMAT = "mayfly-recording", VERSION = 1;
+const FORMAT = "mayfly-recording", VERSION = 2;
 const LINE_END = /\n(?![\r\n])/g;
 /** Ends a line after each member, but keeps the numbers of a vector together. */
 const MEMBER_END = /\n(?! {0,64}[-\d])|, ?(?=\{?"[\w-]{1,64}":)/g;
@@ -61,14 +67,16 @@ export function textOf(bytes: Uint8Array): string | null {
   return text === null || CONTROL_CHARACTER.test(text) ? null : text;
 }
 
-export function formatRecording({ sequence, replaces, request, response }: Recording): string {
+export function formatRecording(recording: Recording): string {
+  const { sequence, replaces, digests, request, response } = recording;
   const text = textOf(response.body);
   const isJson = /^application\/json\b/i.test(headerValue(response.headers, "content-type") ?? "");
   const file = {
     format: FORMAT,
-    version: VERSION,
+    version: digests.length > 0 ? VERSION : 1,
     ...sequence > 0 && { sequence },
     ...replaces > 1 && { replaces },
+    ...digests.length > 0 && { digests },
     request: {
       method: request.method,
       url: request.url,
@@ -92,11 +100,12 @@ export function parseRecording(bytes: Uint8Array): Recording {
   const text = decoder.decode(bytes).trim(), file = parseJson(text);
   if (file === undefined) throw new Error(syntaxProblem(text));
   if (!isObject(file) || file.format !== FORMAT) throw new Error("it is not a mayfly recording");
-  const { version, sequence = 0, replaces = 0, request, response } = file;
+  const { version, sequence = 0, replaces = 0, digests = [], request, response } = file;
   expect(isInteger(version, 1, Infinity), "version");
   if (version > VERSION) throw new Error(`its format version ${version} needs a newer mayfly`);
   expect(isInteger(sequence, 0, 2 ** 32), "sequence");
   expect(isInteger(replaces, 0, 2 ** 32), "replaces");
+  expect(Array.isArray(digests) && digests.every(isShortDigest), "digests");
   expect(isObject(request), "request");
   expect(isObject(response), "response");
   const { method, url } = request, { status } = response;
@@ -106,6 +115,7 @@ export function parseRecording(bytes: Uint8Array): Recording {
   return {
     sequence,
     replaces,
+    digests,
     request: {
       method,
       url,
@@ -157,6 +167,10 @@ function readBody({ text, base64 }: Record<string, unknown>): Bytes {
   } catch {
     expect(false, "response.base64");
   }
+}
+
+function isShortDigest(value: unknown): value is string {
+  return typeof value === "string" && /^[\da-f]{0,64}$/.test(value);
 }
 
 function isInteger(value: unknown, min: number, max: number): value is number {

@@ -2,7 +2,7 @@
 //
 //   post-v1-threads.<key>.<sequence>.<checksum of the file>.json
 //
-// Files are never changed, and different contents have different names, so branches cannot conflict.
+// Different contents have different names, so branches cannot conflict.
 // A name is only a hint, which lets a replay start at once. Meanwhile a scan computes each key from
 // the file's request, so that files still match after a rename, or with other flags.
 import { Buffer } from "node:buffer";
@@ -14,18 +14,22 @@ import { reasonOf } from "../../runtime/file_errors.ts";
 import { replaceFile } from "../../runtime/file_replacement.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
-import { parseRecording, type Recording } from "./recording_file.ts";
+import { formatRecording, parseRecording, type Recording } from "./recording_file.ts";
 import { firstDifference, nearest, type Sketch, sketchOf } from "./request_difference.ts";
 import type { MatchedRequest, RequestMatcher } from "./request_matcher.ts";
+import { type Digests, separating } from "./secret_digests.ts";
+import { claim, type FileSecrets, fileSecrets, filesFor } from "./secret_rivals.ts";
 import type { UnmatchedHeaders } from "./unmatched_headers.ts";
 
 export interface RecordingFile {
-  readonly name: string;
-  readonly path: string;
+  /** Both change if a file of this run gets its digests. */
+  name: string;
+  path: string;
   key: string;
   /** Both are empty before the scan. */
   exactKey: string;
   clearKey: string;
+  secrets: FileSecrets;
   sequence: number;
   /** As in `Recording`. It is 0 before the scan. */
   replaces: number;
@@ -91,16 +95,30 @@ export class RecordingFolder {
 
   /** Whether the names already tell a request's file at this index, so that the scan cannot matter. */
   isCertain(request: MatchedRequest, index: number): boolean {
-    const { key, clearKey } = request;
-    const file = key === clearKey ? this.answersTo(request)[index] : undefined;
+    const { key, clearKey, digests } = request;
+    const file = key === clearKey && digests.length === 0
+      ? this.answersTo(request)[index]
+      : undefined;
     if (file !== undefined) this.#scan(file);
     return file?.key === key && file.sequence <= index + 1 && file.replaces === 0;
+  }
+
+  /** Takes a request's files for those of its secrets, so that no other gets them while recording. */
+  claim(request: MatchedRequest): void {
+    if (this.#mode === "replay") return;
+    for (const { secrets } of this.answersTo(request)) claim(secrets, request.digests);
+  }
+
+  /** Returns the files that a request's new file hides in a replay, since they have no digests. */
+  hiddenBy(request: MatchedRequest): RecordingFile[] {
+    return this.#rivalsOf(request)
+      .filter(({ secrets }) => secrets.isClaimed && secrets.isAnonymous);
   }
 
   /** Returns the length of the sequence that `--proxy-rerecord` replaces for a request. */
   replacedCount(request: MatchedRequest): number {
     if (this.#mode !== "rerecord") return 0;
-    return this.#replacedCounts.getOrInsertComputed(request.key, () => {
+    return this.#replacedCounts.getOrInsertComputed(`${request.key} ${request.digests}`, () => {
       const files = this.#filesOf(request);
       return Math.max(files.length, files.at(0)?.replaces ?? 0);
     });
@@ -126,21 +144,20 @@ export class RecordingFolder {
     }
   }
 
-  /** Adds a file atomically, and returns its path. Call it only after the scan. */
-  write(request: MatchedRequest, sequence: number, text: string): string {
-    const { key, exactKey, credentials: { account }, written: { method, url } } = request;
-    const words = `${method} ${url.split("?")[0].slice(-LABEL_LENGTH_MAX)}`.toLowerCase();
-    const label = words.match(/[a-z\d]{1,24}/g)?.slice(0, 8).join("-") ?? "request";
-    const bytes = Buffer.from(text), checksum = createHash("sha256").update(bytes).digest("hex");
-    const name = `${label}.${key}${sequence > 0 ? `.${sequence}` : ""}.${
-      checksum.slice(0, 8)
-    }.json`;
-    Deno.mkdirSync(this.path, { recursive: true });
-    replaceFile(join(this.path, name), bytes);
+  /** Adds a file atomically, and returns its path and text. Call it only after the scan. */
+  write(
+    request: MatchedRequest,
+    recording: Omit<Recording, "digests">,
+  ): { path: string; text: string } {
+    const { key, exactKey, credentials: { account } } = request;
+    const digests = this.#separate(request);
+    const text = formatRecording({ ...recording, digests });
+    const name = this.#save(key, recording, text);
     const older = this.#filesOf(request).filter((file) => this.#isOutdated(file));
     const file = Object.assign(this.#add(name), {
       exactKey,
       clearKey: exactKey,
+      secrets: { ...fileSecrets(digests, []), known: request.digests, isClaimed: true },
       account,
       unmatchedHeaders: request.unmatchedHeaders,
       isScanned: true,
@@ -154,20 +171,66 @@ export class RecordingFolder {
     }
     // The same answer has the same name.
     this.replacedPaths.delete(file.path);
-    return file.path;
+    return { path: file.path, text };
   }
 
   /** Names the nearest file, and how it differs from a request that has none. */
-  explainMiss({ compared }: MatchedRequest): string {
+  explainMiss({ key, compared }: MatchedRequest): string {
+    const rival = this.filesOfKey(key).at(0);
+    if (rival !== undefined) {
+      return `${rival.path} and others differ from it only in masked text: send the text that was ` +
+        "recorded, or ignore it with --proxy-ignore-text or --proxy-ignore-field";
+    }
     const file = nearest(compared, this.files);
     if (file === null) return `${this.path} has no valid recordings`;
     const difference = firstDifference(compared, this.#match(this.read(file)).compared);
     return `the nearest, ${file.path}, differs ${difference}`;
   }
 
-  /** Prefers the files with the request's own text, IDs and secrets, as long as these tell them apart. */
-  #filesOf({ key, exactKey, clearKey }: MatchedRequest): readonly RecordingFile[] {
+  /** Writes a file, and returns its name. */
+  #save(key: string, { request, sequence }: Omit<Recording, "digests">, text: string): string {
+    const { method, url } = request;
+    const words = `${method} ${url.split("?")[0].slice(-LABEL_LENGTH_MAX)}`.toLowerCase();
+    const label = words.match(/[a-z\d]{1,24}/g)?.slice(0, 8).join("-") ?? "request";
+    const bytes = Buffer.from(text);
+    const checksum = createHash("sha256").update(bytes).digest("hex").slice(0, 8);
+    const name = `${label}.${key}${sequence > 0 ? `.${sequence}` : ""}.${checksum}.json`;
+    Deno.mkdirSync(this.path, { recursive: true });
+    replaceFile(join(this.path, name), bytes);
+    return name;
+  }
+
+  /** Returns the digests for a request's new file, and adds theirs to this run's files with its key. */
+  #separate(request: MatchedRequest): Digests {
+    const earlier = this.answersTo(request).at(0);
+    if (earlier !== undefined) return earlier.secrets.written;
+    const rivals = this.#rivalsOf(request);
+    const digests = separating(request.digests, rivals.map(({ secrets }) => secrets));
+    const anonymous = rivals.filter(({ secrets }) => secrets.isAnonymous);
+    // A file of an earlier run may be this request's, although another has got it first.
+    if (anonymous.some(({ account }) => account === null)) return digests;
+    for (const file of anonymous) {
+      const { known } = file.secrets;
+      const own = digests.map(({ length }, index) => known[index].slice(0, length));
+      const recording = { ...this.read(file), digests: own };
+      const name = this.#save(file.key, recording, formatRecording(recording));
+      if (name !== file.name) rmSync(file.path, { force: true });
+      const secrets = { ...fileSecrets(own, []), known, isClaimed: true };
+      Object.assign(file, { name, path: join(this.path, name), secrets });
+    }
+    return digests;
+  }
+
+  /** Returns the files whose requests differ from this one only in masked text. */
+  #rivalsOf({ key, digests }: MatchedRequest): RecordingFile[] {
     const files = this.filesOfKey(key);
+    const own = new Set(filesFor(files, digests, false));
+    return files.filter((file) => !own.has(file));
+  }
+
+  /** Prefers the files with the request's own text and IDs, as long as these tell them apart. */
+  #filesOf({ key, exactKey, clearKey, digests }: MatchedRequest): readonly RecordingFile[] {
+    const files = filesFor(this.filesOfKey(key), digests, this.#mode === "replay");
     if (!this.#mergedKeys.has(key)) return files;
     const clear = files.filter((file) => file.clearKey === clearKey);
     const exact = files.filter((file) => file.exactKey === exactKey);
@@ -195,6 +258,7 @@ export class RecordingFolder {
       key,
       exactKey: "",
       clearKey: "",
+      secrets: fileSecrets([], []),
       sequence: Number(sequence),
       replaces: 0,
       isScanned: false,
@@ -226,8 +290,14 @@ export class RecordingFolder {
     }
     this.#index();
     for (const [key, files] of this.#byKey) {
-      if (files.length > 1) this.#reportRivals(files);
-      if (files.length < files[0].replaces) this.#partialKeys.add(key);
+      const groups = [...Map.groupBy(files, ({ secrets }) => `${secrets.known}`).values()];
+      // A request's own key may be one that such a file has in clear.
+      const clearCount = groups.filter(([{ secrets }]) => secrets.written.length === 0).length;
+      if (clearCount > 1) this.#mergedKeys.add(key);
+      for (const equal of groups) {
+        if (equal.length > 1) this.#reportRivals(equal);
+        if (equal.length < equal[0].replaces) this.#partialKeys.add(key);
+      }
     }
   }
 
@@ -238,7 +308,7 @@ export class RecordingFolder {
       if (clearKey !== first.clearKey) {
         this.#mergedKeys.add(key);
         this.#warn(
-          `${first.path} and ${path} differ only in text of --proxy-ignore-text, in secrets ` +
+          `${first.path} and ${path} differ only in text of --proxy-ignore-text ` +
             "or in generated IDs: each answers its own request, and the first answers all that equal neither",
         );
       } else if (sequence === 0) {
@@ -252,12 +322,13 @@ export class RecordingFolder {
     file.isScanned = true;
     try {
       const recording = this.read(file);
-      const { key, exactKey, clearKey, compared } = this.#match(recording);
+      const { key, exactKey, clearKey, digests, compared } = this.#match(recording);
       const { sequence, replaces } = recording;
       Object.assign(file, {
         key,
         exactKey,
         clearKey,
+        secrets: fileSecrets(recording.digests, digests),
         sequence,
         replaces,
         sketch: sketchOf(compared),

@@ -17,7 +17,7 @@ import { type KnownRequest, titleOf } from "./client_request.ts";
 import { issuedTokens } from "./credentials.ts";
 import { newIds } from "./issued_ids.ts";
 import type { CallOutcome, WholeAnswer } from "./recorded_call.ts";
-import { formatRecording, type RecordedAnswer, textOf } from "./recording_file.ts";
+import { type RecordedAnswer, textOf } from "./recording_file.ts";
 import type { RecordingFile, RecordingFolder } from "./recording_folder.ts";
 import type { RequestMatcher } from "./request_matcher.ts";
 import type { RunAdvisor } from "./run_advisor.ts";
@@ -49,7 +49,8 @@ export class RecordingWriter {
   /** Returns the function that takes the outcome of a call that starts now. */
   begin(request: KnownRequest, sequence: number, links: LinkOptions): (end: CallOutcome) => void {
     const { summary, advisor, routes, folder } = this.#parts;
-    const { key, credentials: { account } } = request.matched;
+    const { credentials: { account }, digests } = request.matched;
+    const key = `${request.matched.key} ${digests}`;
     const onRecorded = summary.noteAttempt(key, account);
     return (outcome) => {
       // An equal request with other headers may have been answered first.
@@ -88,8 +89,8 @@ export class RecordingWriter {
 
   /** Returns null for binary data with a secret, since a change could break its checksums. */
   #masked(request: KnownRequest, answer: RecordedAnswer): RecordedAnswer | null {
-    const { written, kind } = request.matched;
-    const mask = request.matched.mask.forAnswer(written.text);
+    const { written, kind, credentials } = request.matched;
+    const mask = request.matched.mask.forAnswer(written.text, credentials.placeholders);
     const text = textOf(answer.body);
     if (text === null && mask.hasKnownSecret(latin1(answer.body))) return null;
     let { body } = answer;
@@ -135,8 +136,8 @@ export class RecordingWriter {
     let text: string;
     let path: string;
     try {
-      text = formatRecording({ sequence, replaces, request: matched.written, response });
-      path = folder.write(matched, sequence, text);
+      const recording = { sequence, replaces, request: matched.written, response };
+      ({ path, text } = folder.write(matched, recording));
     } catch (error) {
       const reason = `cannot write to ${folder.path}: ${reasonOf(error)}`;
       summary.hasFailed = true;
@@ -150,6 +151,12 @@ export class RecordingWriter {
     }
     if (status >= 400 && !advisor.onError(request, status, textOf(body) ?? "", [path])) {
       log.inform(`recorded status ${status} in ${path}; delete it to try again`);
+    }
+    for (const hidden of folder.hiddenBy(matched)) {
+      summary.addProblem(
+        `not recorded: ${titleOf(request)}: ${hidden.path} may be the answer to either of two ` +
+          "requests that differ only in masked text: run once more with --proxy-record",
+      );
     }
     advisor.onRecorded(request, sequence, ids);
     budget.onFreed(text.length);

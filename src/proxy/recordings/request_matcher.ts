@@ -23,6 +23,8 @@ import { namesState } from "./answer_order.ts";
 import { Credentials } from "./credentials.ts";
 import type { RecordedRequest } from "./recording_file.ts";
 import { BOUNDARY, requestText } from "./request_text.ts";
+import { type Digests, digestsOf } from "./secret_digests.ts";
+import { findFormerSecrets, secretFinder } from "./secret_formats.ts";
 import { SecretMask, withoutWords } from "./secret_mask.ts";
 import { type UnmatchedHeaders, unmatchedHeaders } from "./unmatched_headers.ts";
 
@@ -76,6 +78,8 @@ interface RequestKeys {
 export interface MatchedRequest extends RequestKeys {
   /** The `exactKey` before masking. It tells apart the files that have their secrets in clear. */
   readonly clearKey: string;
+  /** Those of its masked texts. Its own credentials and issued tokens count as masks already. */
+  readonly digests: Digests;
   readonly credentials: Credentials;
   /** It knows the secrets that the request has. */
   readonly mask: SecretMask;
@@ -108,7 +112,7 @@ export class RequestMatcher {
     issued: Iterable<string> = [],
   ): MatchedRequest {
     const credentials = new Credentials(request.headers, this.#flags.proxyIgnoredFields);
-    const hashed = this.#hashedHeaders.of(request.headers);
+    const hashed = this.#hashedHeaders.withDirectives(request.headers);
     const matched = this.#allowed(hashed, REQUEST_HEADERS);
     const type = headerValue(request.headers, "content-type") ?? "";
     const clear = this.#keysOf({
@@ -117,26 +121,50 @@ export class RequestMatcher {
       headers: matched.map(([name, value]): Header => [name, value.replace(BOUNDARY, "")]),
       text: typeof body === "string" ? body : requestText(body, type, credentials),
     });
-    const mask = new SecretMask([...credentials.secrets, ...issued]);
+    const { placeholders } = credentials;
+    const known = new Set([...credentials.secrets, ...issued]);
+    const mask = new SecretMask(known, secretFinder("request", placeholders));
     const masked = this.#masked(clear, (text) => mask.apply(text));
+    const digestsIn = ({ compared: { url, text } }: RequestKeys): Digests =>
+      digestsOf(
+        `${clear.compared.url} ${clear.compared.text}`,
+        `${url} ${text}`,
+        (secret) => known.has(secret) || placeholders.has(secret),
+      );
     const others = hashed.filter((header) => !matched.includes(header));
     const result: MatchedRequest = {
       ...masked,
       clearKey: clear.exactKey,
+      digests: digestsIn(masked),
       credentials,
       mask,
       unmatchedHeaders: unmatchedHeaders(clear.isGreedy ? without(others, INSPECT_HEADER) : others),
-      alternatives: () => {
-        const ofForms = new SecretMask([]);
-        return [
-          // The API key may be a word of the prompt, or be in clear in an earlier release's file.
-          this.#masked(clear, (text) => ofForms.apply(text)),
-          // It may be a short placeholder, where the recording had a real one.
-          this.#masked(masked, (text) => withoutWords(text, credentials.placeholders)),
-        ].filter(({ key }) => key !== masked.key).map((keys) => ({ ...result, ...keys }));
-      },
+      alternatives: () =>
+        this.#otherForms(clear, masked, known, placeholders)
+          .filter(({ key }) => key !== masked.key)
+          .map((keys) => ({ ...result, ...keys, digests: digestsIn(keys) })),
     };
     return result;
+  }
+
+  #otherForms(
+    clear: RequestKeys,
+    masked: RequestKeys,
+    known: ReadonlySet<string>,
+    placeholders: ReadonlySet<string>,
+  ): RequestKeys[] {
+    // The scan of a folder applies today's masks to each file.
+    const asScanned = (mask: SecretMask | null): RequestKeys =>
+      this.#masked(clear, (text) => new SecretMask([]).apply(mask?.apply(text) ?? text));
+    const former = asScanned(new SecretMask(known, findFormerSecrets));
+    return [
+      // The API key may be a word of the prompt, or be in clear in an earlier release's file.
+      asScanned(null),
+      former,
+      asScanned(new SecretMask([], findFormerSecrets)),
+      // It may be a short placeholder, where the recording had a real one.
+      ...[masked, former].map((it) => this.#masked(it, (text) => withoutWords(text, placeholders))),
+    ];
   }
 
   #masked(keys: RequestKeys, mask: (text: string) => string): RequestKeys {
@@ -207,7 +235,7 @@ export class RequestMatcher {
       : { ...classify([{ api: LISTED, model: "" }], parsed, () => true), isListed: false };
     const { proxyIgnoredFields, proxyKeptNames } = this.#flags;
     // A data frame is recorded whole, so its index counts.
-    const whole = { ...kind, ...parsed, labels: undefined };
+    const whole = { ...kind, ...parsed, labels: undefined, keepsDirectives: true } as const;
     const edits = editsOf(whole, proxyIgnoredFields, proxyKeptNames);
     if (kind.api.generation || kind.isListed || proxyKeptNames.includes("tool_call_id")) {
       return { kind, edits };

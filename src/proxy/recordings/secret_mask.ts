@@ -1,6 +1,6 @@
 // Replaces the secrets in the texts of one exchange: those that are known, and those of a known form.
 import type { Span } from "../messages/json_spans.ts";
-import { findSecrets, MASK } from "./secret_formats.ts";
+import { MASK, type SecretFinder, secretFinder, type SecretSpan } from "./secret_formats.ts";
 
 interface Replacement extends Span {
   readonly text: string;
@@ -8,6 +8,8 @@ interface Replacement extends Span {
 
 /** Further secrets are replaced only where they have their form, but not where they are repeated. */
 const LEARNED_MAX: number = 64;
+/** Further texts of an answer are not looked for in its request, so that the time stays linear. */
+const COMPARED_MAX: number = 256;
 /** What an answer keeps, because SDKs read it: the prefix of a client secret, and a JWT's claims. */
 const READ_PART: RegExp = /^(?:ek_|eyJ[\w-]+\.eyJ[\w-]+\.)/;
 /** The members whose strings a client joins across the events of a stream. */
@@ -22,17 +24,26 @@ export class SecretMask {
   /** The secrets that were found by their form, and were not known before. */
   readonly learned: string[] = [];
   readonly #known: Set<string>;
-  /** The request as it is written, if the texts are of its answer. */
+  readonly #find: SecretFinder;
+  /** The request as it is written, without its masks, if the texts are of its answer. */
   readonly #request: string | null;
+  /** Whether the request has each of these texts. */
+  readonly #compared: Map<string, boolean> = new Map();
 
-  constructor(known: Iterable<string>, request: string | null = null) {
+  constructor(
+    known: Iterable<string>,
+    find: SecretFinder = secretFinder("request"),
+    request: string | null = null,
+  ) {
     this.#known = new Set(known);
+    this.#find = find;
     this.#request = request;
   }
 
   /** Returns the mask for the answer to a request whose masked text is `request`. */
-  forAnswer(request: string): SecretMask {
-    return new SecretMask(this.#known, request);
+  forAnswer(request: string, shortKeys: Iterable<string> = []): SecretMask {
+    const find: SecretFinder = secretFinder("answer", shortKeys);
+    return new SecretMask(this.#known, find, request.replaceAll(MASK, "\0"));
   }
 
   learn(secret: string): void {
@@ -54,7 +65,10 @@ export class SecretMask {
     // A mask may uncover another match, and the scan of a folder must find nothing more to replace.
     while (after !== before) {
       before = after;
-      after = replaced(before, new SecretMask([], this.#request).#replacementsIn(before));
+      after = replaced(
+        before,
+        new SecretMask([], this.#find, this.#request).#replacementsIn(before),
+      );
     }
     return after;
   }
@@ -93,9 +107,11 @@ export class SecretMask {
 
   /** Returns them in order, and without overlaps. */
   #replacementsIn(text: string): Replacement[] {
-    const spans: Span[] = findSecrets(text)
+    const spans: SecretSpan[] = this.#find(text)
       .filter(({ start, end }) => !this.#isData(text.slice(start, end)));
-    for (const { start, end } of spans) this.learn(text.slice(start, end));
+    for (const { start, end, mayBeWord } of spans) {
+      if (!mayBeWord) this.learn(text.slice(start, end));
+    }
     for (const secret of this.#known) {
       for (let at = text.indexOf(secret); at >= 0; at = text.indexOf(secret, at + secret.length)) {
         spans.push({ start: at, end: at + secret.length });
@@ -109,7 +125,10 @@ export class SecretMask {
 
   /** An answer may repeat what its request has in clear, since the next request will have both. */
   #isData(text: string): boolean {
-    return this.#request?.includes(text) ?? false;
+    if (this.#request !== null && this.#compared.size < COMPARED_MAX) {
+      return this.#compared.getOrInsertComputed(text, () => this.#request!.includes(text));
+    }
+    return this.#compared.get(text) ?? false;
   }
 }
 

@@ -85,11 +85,11 @@ Deno.test("a retry does not share a stream that has reported an overload", async
 Deno.test("a file with a suspect field is named, and the log does not repeat its value", async () => {
   await using runs = await RecordingRuns.start();
   const { log } = await runs.run("record", async (proxy) => {
-    await proxy.post(CHAT, chat("a", { password: "hunter2" }));
+    await proxy.post(CHAT, chat("a", { passphrase: "hunter2" }));
     await proxy.post(CHAT, chat("What is my password?"));
   });
   const [path] = runs.pathsWith("hunter2");
-  assert.ok(log.includes(`${path} seems to hold a credential in the field "password"`), log);
+  assert.ok(log.includes(`${path} seems to hold a credential in the field "passphrase"`), log);
   assert.equal(log.match(/hunter2|seems to hold/g)!.length, 1);
 });
 

@@ -13,7 +13,7 @@ Deno.test("a recorded run masks credentials, warns of a suspect, and replays", a
   const options = { flags: ["--workers", "1"] };
   const { result, log } = await runs.run("record", async (proxy) => {
     const { text } = await proxy.post(CHAT, STREAM, HEADERS);
-    await proxy.post("/login", { db_password: "Xq7-suspect-9ZkLm24PwRt" });
+    await proxy.post("/login", { db_passphrase: "Xq7-suspect-9ZkLm24PwRt" });
     runs.model.behave = (call) => sendJson(call, SECRET);
     await proxy.post("/echo", {}, HEADERS);
     return text;

@@ -11,7 +11,9 @@ import {
   fakeKey,
   GATEWAY_KEY,
   mcpRequest,
+  PASSWORD_EXCHANGES,
   SECRET_EXCHANGES,
+  SHORT_KEY,
 } from "../../support/proxy/secret_exchanges.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
@@ -50,6 +52,47 @@ Deno.test("a run with secrets leaves none in its files, and replays with any key
   }
 });
 
+Deno.test("tests that differ in passwords or keys get their own answers, and leave none in a file", async () => {
+  await using runs = await RecordingRuns.start();
+  const requests: [path: string, body: object][] = [1, 2].flatMap((n): [string, object][] => [
+    [CHAT, chat(`Is ${fakeKey(n)} valid?`)],
+    [CHAT, chat(`MASTER_KEY=${SHORT_KEY}\nDB_PASSWORD=fake${n}pass\nURL=db://a:fake${n}@h`)],
+    [CHAT, chat(`Review: apiKey = process.env.S${n}_API_KEY`)],
+    ["/login", { password: `fake${n}` }],
+  ]);
+  const ask = (proxy: ProxyClient, [path, body]: [string, object]): Promise<string> =>
+    proxy.post(path, body, bearer(SHORT_KEY)).then(({ text }) => text);
+  const code: string = "apiKey = process.env.S3_API_KEY";
+  runs.model.behave = (call) => sendJson(call, { number: call.number, code });
+  const { result, log } = await runs.run("record", async (proxy) => {
+    const release: () => void = runs.model.hold();
+    const all: Promise<string[]> = Promise.all(requests.map((it) => ask(proxy, it)));
+    await until("all have reached the model", () => runs.model.callCount === requests.length);
+    release();
+    return await all;
+  });
+  assert.deepEqual([runs.pathsWith("fake"), runs.paths().length], [[], requests.length]);
+  assert.equal(runs.pathsWith('"digests"').length, 6);
+  assert.doesNotMatch(log, /WARNING/);
+  const replayed = await runs.run("replay", async (proxy) => {
+    assert.match(await ask(proxy, ["/login", { password: "fake3" }]), /only in masked text/);
+    return await Array.fromAsync(requests.toReversed(), (it) => ask(proxy, it));
+  }, { exitCode: 1 });
+  assert.deepEqual(replayed.result.reverse(), result);
+});
+
+Deno.test("a run names the earlier file that it cannot assign to one of two requests", async () => {
+  await using runs = await RecordingRuns.start();
+  const suite = (...digits: number[]) => async (proxy: ProxyClient) => {
+    for (const digit of digits) await proxy.post(CHAT, chat(fakeKey(digit)));
+  };
+  await runs.run("record", suite(1));
+  const [path] = runs.paths();
+  const { log } = await runs.run("record", suite(1, 2));
+  assert.ok(log.includes(`${path} may be the answer to either of two requests`), log);
+  assert.equal(runs.model.callCount, 2);
+});
+
 Deno.test("a binary answer with a credential, and the use of a masked token, are reported", async () => {
   await using runs = await RecordingRuns.start();
   const { log } = await runs.run("record", async (proxy) => {
@@ -78,7 +121,30 @@ Deno.test("a folder of 215bb6a replays unchanged, with any key", async () => {
         const { text } = await proxy.post(CHAT, chat(`OPENAI_API_KEY=${key}`), bearer(key));
         assert.equal(text, JSON.stringify(SECRET_EXCHANGES[0][2]));
       }
+      for (const digit of [2, 3]) {
+        const [path, body, answer] = SECRET_EXCHANGES[digit - 1];
+        const { text } = await proxy.post(path, body, bearer(fakeKey(digit)));
+        assert.equal(text, JSON.stringify(answer));
+      }
     });
+  }
+  assert.deepEqual([runs.paths(), runs.model.callCount], [released, 0]);
+});
+
+Deno.test("a folder of 7136592 replays unchanged", async () => {
+  await using runs = await RecordingRuns.start();
+  cpSync(`${ROOT}tests/fixtures/recordings-7136592`, runs.dir, { recursive: true });
+  const released: string[] = runs.paths();
+  for (const mode of ["replay", "record"] as const) {
+    const { log } = await runs.run(mode, async (proxy) => {
+      for (const [path, body, answer] of PASSWORD_EXCHANGES) {
+        assert.equal(
+          (await proxy.post(path, body, bearer(SHORT_KEY))).text,
+          JSON.stringify(answer),
+        );
+      }
+    });
+    assert.doesNotMatch(log, /WARNING/);
   }
   assert.deepEqual([runs.paths(), runs.model.callCount], [released, 0]);
 });

@@ -1,7 +1,6 @@
 // Which files of a folder answer a request, if several claim to be its first answer.
 import assert from "node:assert/strict";
 import { IgnoredText } from "../../../src/proxy/recordings/ignored_text.ts";
-import { formatRecording } from "../../../src/proxy/recordings/recording_file.ts";
 import { RecordingFolder } from "../../../src/proxy/recordings/recording_folder.ts";
 import { RequestMatcher } from "../../../src/proxy/recordings/request_matcher.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -18,8 +17,7 @@ async function add(dir: string, input: string, sequence: number, answer: string)
   await folder.scanned;
   const request = match(input);
   const response = { status: 200, headers: [], body: new TextEncoder().encode(answer) };
-  const text = formatRecording({ sequence, replaces: 0, request: request.written, response });
-  return folder.write(request, sequence, text);
+  return folder.write(request, { sequence, replaces: 0, request: request.written, response }).path;
 }
 
 Deno.test("a second file without a number takes no place in a sequence", async () => {

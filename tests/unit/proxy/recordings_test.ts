@@ -52,6 +52,7 @@ function recording(body: Uint8Array, type = "application/json"): Recording {
   return {
     sequence: 2,
     replaces: 3,
+    digests: ["", "0a"],
     request: match(body).written,
     response: { status: 200, headers: [["content-type", type]], body: new Uint8Array(body) },
   };
@@ -104,7 +105,8 @@ Deno.test("parseRecording() says what is wrong with a file", () => {
     ["{}", /not a mayfly recording/],
     ["version https://git-lfs.example/spec/v1", /LFS/],
     [good.slice(0, 99), /not valid JSON/],
-    [good.replace('"version": 1', '"version": 2'), /version 2 needs a newer/],
+    [good.replace('"version": 2', '"version": 3'), /version 3 needs a newer/],
+    [good.replace('"0a"', "10"), /digests/],
     [good.replace(": 200", ": 99"), /response.status/],
     [good.replace("/w==", "?"), /response.base64/],
     [good.replace("application/", "\\r\\n"), /response.headers/],
@@ -254,10 +256,11 @@ Deno.test("a field or URL that may be a credential is written and matched, but i
     credentials.suspectIn(written.text);
   const cases: [object, string | null][] = [
     [{ run: { password: "ignored" } }, null],
-    [{ password: "hunter2" }, 'the field "password"'],
+    [{ password: ["hunter2"] }, 'the field "password"'],
+    [{ password: "a" }, null],
     [{ token: "abc" }, 'the field "token"'],
     [{ headers: { "X-Sesame": "abc" } }, 'the field "headers"'],
-    [{ extra_body: { db_password: "a" } }, 'the field "db_password"'],
+    [{ extra_body: { db_passwd: "a" } }, 'the field "db_passwd"'],
     [{ key: "f00dfeed1234abcd" }, 'the field "key"'],
     [mcp("/s/NmQwZjFhYzctZmFrZSwZmFr/mcp"), null],
     [{ data_sources: [{ endpoint: "https://h.example/NmQwZjFhYzctZmFr" }] }, "the URL of a server"],
@@ -269,8 +272,8 @@ Deno.test("a field or URL that may be a credential is written and matched, but i
   for (const [body, suspect] of cases) {
     assert.equal(suspectOf(match(body)), suspect, JSON.stringify(body));
   }
-  assert.notEqual(match({ password: "a" }).key, match({ password: "b" }).key);
-  assert.equal(suspectOf(form("b", ["password", "a"])), 'the field "password"');
+  assert.notEqual(match({ passwd: "a" }).key, match({ passwd: "b" }).key);
+  assert.equal(suspectOf(form("b", ["passwd", "a"])), 'the field "passwd"');
 });
 
 Deno.test("a file seems to hold a credential if a text resembles one", () => {
