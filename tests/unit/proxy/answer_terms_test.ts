@@ -238,6 +238,18 @@ Deno.test("a completion may be cut at its default limit, and a schema may allow 
   await expect(CHAT, { ...CHAT_TOOLS, tool_choice: "auto" }, CHAT.text("a"), "hit");
 });
 
+Deno.test("a call is not judged by another tool's schema, or by a part of its arguments", async () => {
+  const [responses, gemini] = ["/v1/responses", "/m:generateContent"]
+    .map((path) => FORMATS.find((format) => format.path === path)!);
+  const items: object[] = [
+    { type: "function_call", ...NAMED, namespace: "other", arguments: "{}" },
+    { type: "custom_tool_call", ...NAMED, input: "a" },
+  ];
+  await expect(responses, responses.tools, items.flatMap((it) => responseOf(it)), "hit");
+  const functionCall: object = { ...NAMED, willContinue: true };
+  await expect(gemini, gemini.tools, geminiOf({ functionCall }, "STOP"), "hit");
+});
+
 Deno.test("a stored answer that breaks the terms is replaced, but still serves a replay", async () => {
   const cases: [fields: object, bad: Answer[], good: Answer[]][] = [
     [CHAT.asJson, CHAT.text("{}"), CHAT.text('{"label":1}')],
