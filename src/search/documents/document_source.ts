@@ -1,4 +1,5 @@
 // A reusable reader for hash and JSON documents in the store. The document's shard must be locked.
+import { latin1 } from "../../bytes/latin1.ts";
 import { paddedCopy } from "../../bytes/padded_copy.ts";
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
 import { copyFromShared } from "../../bytes/shared_copy.ts";
@@ -15,7 +16,7 @@ import {
   TYPE_HASH,
   TYPE_JSON,
 } from "../../store/store.ts";
-import type { Attribute } from "../definition.ts";
+import type { Attribute, IndexField } from "../definition.ts";
 
 const NAMES_MAX = 1000;
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
@@ -87,12 +88,15 @@ export class DocumentSource {
 
   // ---- hashes -----------------------------------------------------------------------------------
 
-  /** A field's value, aligned and valid until the next call. Null if it is missing. */
-  peek({ name }: Attribute): Uint8Array | null {
-    const hash = this.#hash, view = paddedName(name);
+  /** A field's value, aligned and valid until the next call. Null if it is missing, or a NaN. */
+  peek(attribute: Attribute | IndexField): Uint8Array | null {
+    const hash = this.#hash;
+    const view = paddedName(attribute.name);
     if (!hash.find(view, 0, view.byteLength - WORD_PADDING_BYTES)) return null;
     this.fieldExpiresAtMs = Math.min(this.fieldExpiresAtMs, hash.location.expiresAtMs || Infinity);
-    return this.#copyValue(this.#scratch(hash.lengthBytes));
+    const value = this.#copyValue(this.#scratch(hash.lengthBytes));
+    const isNumeric = "type" in attribute && attribute.type === "NUMERIC";
+    return isNumeric && isNanText(value) ? null : value;
   }
 
   /** Copies of all names and values, alternating. `reserve` is called before each copy. */
@@ -125,6 +129,11 @@ export class DocumentSource {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length * 2);
     return this.#buffer.subarray(0, length);
   }
+}
+
+/** A table stores a null float as NaN. */
+function isNanText(value: Uint8Array): boolean {
+  return value.length <= "-nan".length && /^[+-]?nan$/i.test(latin1(value));
 }
 
 function paddedName(name: string): DataView {

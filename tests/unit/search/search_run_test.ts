@@ -156,6 +156,16 @@ Deno.test("documents that are evicted or swept leave the index", () => {
   assert.equal(indexed.find("*=>[KNN 100 @v $v]", indexed.vector(16)).length, left);
 });
 
+Deno.test("a NaN in a numeric field is a missing number", () => {
+  const indexed = new IndexedStore("n NUMERIC INDEXMISSING kind TAG");
+  for (const n of ["nan", "-nan", "NaN"]) {
+    indexed.put("k", { n: "1", kind: "nan" });
+    indexed.put("k", { n, kind: "nan" });
+    const found = ["@kind:{nan}", "ismissing(@n)", "@n:[-inf inf]"].map((it) => indexed.find(it));
+    assert.deepEqual([found, indexed.index.numbers.failures], [[["k"], ["k"], []], 0]);
+  }
+});
+
 Deno.test("a document that does not fit the schema is counted as a failure, and its old version is removed", () => {
   const indexed = new IndexedStore(`${vectorField(4)} n NUMERIC`), { index } = indexed;
   const v = Float32Array.of(1, 2, 3, 4);
