@@ -15,11 +15,13 @@ export async function describeExpiry(keys: ValueSet, target: TableTarget): Promi
   const count = Math.min(SAMPLE_ROWS, keys.size);
   for (let i = 0; i < count; i++) sample.addBytes(keys.bytesOf(Math.floor(i * keys.size / count)));
   const ttls: number[] = [];
-  await target.run([new RowBatch(sample)], (batch, link) => {
+  await target.run([new RowBatch(sample)], async (batch, link) => {
     const { replies } = link.connection;
-    return link.askEach("TTL", batch, () => {
-      if (replies.kind === INTEGER && replies.number >= 0) ttls.push(replies.number);
+    const found: number[] = [];
+    await link.askEach("TTL", batch, () => {
+      if (replies.kind === INTEGER && replies.number >= 0) found.push(replies.number);
     });
+    ttls.push(...found);
   });
   if (ttls.length === 0) return null;
   return `${ttls.length} of ${counted(count, "sampled row")} will expire although no --ttl was ` +

@@ -8,7 +8,6 @@ import type { Slice, Table } from "./table.ts";
 import { ValueSet } from "./value_set.ts";
 
 const SLICE_BYTES = 262_144;
-const COLON = 58;
 const SHOWN_KEY_LENGTH_MAX = 200;
 
 export interface TableKeys {
@@ -17,8 +16,6 @@ export interface TableKeys {
   readonly keptRows: Uint8Array | null;
   /** The number of keys for which `--latest` found several rows with the greatest value. */
   readonly tieCount: number;
-  /** The key's columns that have a colon in a value. */
-  readonly withColons: ReadonlySet<string>;
 }
 
 /** Reads the keys. Throws for a null, a float or a long key, and without `latest` for a repeated one. */
@@ -32,11 +29,9 @@ export function checkKeys(
   const rows = latest === undefined ? null : new LatestRows(latest, table.typesOf(latest));
   const names = latest === undefined ? template.columns : [...template.columns, latest];
   const all = new ValueSet();
-  const withColons = new Set<string>();
   for (const slice of table.slices(names, SLICE_BYTES, Infinity)) {
     for (const [i, column] of template.columns.entries()) {
       checkNulls(slice, column, slice.columns[i]);
-      if (hasColon(slice.columns[i])) withColons.add(column);
     }
     const keys = template.render(slice.columns);
     for (let row = 0; row < slice.count; row++) {
@@ -51,7 +46,7 @@ export function checkKeys(
     line.show(`checking the keys: ${Math.floor(100 * slice.rowInTable / table.rowCount)} %`);
   }
   const keptRows = rows?.keptRows(table.rowCount) ?? null;
-  return { all, keptRows, tieCount: rows?.tieCount ?? 0, withColons };
+  return { all, keptRows, tieCount: rows?.tieCount ?? 0 };
 }
 
 const REPEATED = "is repeated: add a column to --key, " +
@@ -72,15 +67,6 @@ function checkNulls(slice: Slice, column: string, cells: Cells): void {
     if (!cells.isNull(row)) continue;
     throw new Error(`the key's column ${JSON.stringify(column)} is null in ${place(slice, row)}`);
   }
-}
-
-function hasColon(cells: Cells): boolean {
-  const { bytes } = cells;
-  for (let row = 0; row < cells.count; row++) {
-    const end = cells.endOf(row);
-    for (let at = cells.startOf(row); at < end; at++) if (bytes[at] === COLON) return true;
-  }
-  return false;
 }
 
 function keyError(keys: Cells, slice: Slice, row: number, problem: string): Error {

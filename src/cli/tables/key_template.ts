@@ -6,6 +6,9 @@ import type { ColumnType } from "./column.ts";
 const TOKEN = /\{\{|\}\}|\{([^{}]*)\}|[^{}]+|./gs;
 const INTEGER_PATTERN = "(?:0|-?[1-9]\\d*)";
 const DECIMAL_PATTERN = "-?(?:0|[1-9]\\d*)(?:\\.\\d+)?";
+const TEXT_PATTERN = ".*";
+
+type TypesOf = (column: string) => readonly ColumnType[];
 
 export class KeyTemplate {
   /** The column of each placeholder. */
@@ -40,6 +43,12 @@ export class KeyTemplate {
     return this.#literals.textOf(0);
   }
 
+  /** The template without its columns' names, such as `user:{}`. */
+  get shape(): string {
+    const literals = this.#literals;
+    return Array.from({ length: literals.count }, (_, i) => literals.textOf(i)).join("{}");
+  }
+
   /** Returns the key of each row. `values` starts with the cells of `columns`. */
   render(values: readonly Cells[]): Cells {
     const literals = this.#literals;
@@ -60,26 +69,23 @@ export class KeyTemplate {
     return keys;
   }
 
-  /**
-   * Returns a test for the keys that other values of the columns' types would give. A string matches
-   * a colon only if its column is among `withColons`.
-   */
-  matcher(
-    typesOf: (column: string) => readonly ColumnType[],
-    withColons: ReadonlySet<string>,
-  ): (key: Uint8Array) => boolean {
+  /** Returns a test for the keys that other values of the columns' types would give. */
+  matcher(typesOf: TypesOf): (key: Uint8Array) => boolean {
     const literal = (index: number): string => RegExp.escape(latin1(this.#literals.bytesOf(index)));
-    const placeholders = this.columns.map((column, i) => {
-      const patterns = typesOf(column).map((type) => patternOf(type, withColons.has(column)));
-      return `(?:${patterns.join("|")})${literal(i + 1)}`;
-    });
+    const placeholders = this.columns.map((column, i) =>
+      `(?:${typesOf(column).map(patternOf).join("|")})${literal(i + 1)}`
+    );
     const pattern = new RegExp(`^${literal(0)}${placeholders.join("")}$`, "s");
     return (key) => pattern.test(latin1(key));
   }
+
+  /** Whether a placeholder matches any text. */
+  matchesAnyText(typesOf: TypesOf): boolean {
+    return this.columns.flatMap(typesOf).some((type) => patternOf(type) === TEXT_PATTERN);
+  }
 }
 
-function patternOf({ kind }: ColumnType, hasColons: boolean): string {
+function patternOf({ kind }: ColumnType): string {
   if (kind === "integer") return INTEGER_PATTERN;
-  if (kind === "decimal") return DECIMAL_PATTERN;
-  return hasColons ? ".*" : "[^:]*";
+  return kind === "decimal" ? DECIMAL_PATTERN : TEXT_PATTERN;
 }

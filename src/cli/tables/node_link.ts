@@ -1,12 +1,6 @@
 // One connection to a node that holds rows of a table.
-import { sleep } from "../../runtime/sleep.ts";
-import { type Endpoint, ErrorReply, type RawReply } from "../client/connection.ts";
+import { ConnectionError, type Endpoint, ErrorReply, type RawReply } from "../client/connection.ts";
 import { ERROR } from "../client/reply_reader.ts";
-import {
-  IS_REDIRECTED,
-  REDIRECT_RETRIES_MAX,
-  REDIRECT_RETRY_MS,
-} from "../transfer/cluster_target.ts";
 import { batchWord, CommandBatch } from "../transfer/command_batch.ts";
 import { addCommand } from "../transfer/import_commands.ts";
 import type { Words } from "../transfer/log_reader.ts";
@@ -21,12 +15,19 @@ const encoder = new TextEncoder();
 /** The values of some fields of a hash. An absent field is null. */
 export type StoredRow = (Uint8Array | null)[];
 
-export class NodeLink implements Disposable {
+/** It runs one call at a time. */
+export class NodeLink {
   readonly connection: RetryingConnection;
   readonly #commands = new CommandBatch();
+  #rejectCall: (error: Error) => void = () => {};
 
-  constructor(node: Endpoint, readonly database: number) {
-    this.connection = new RetryingConnection({ ...node, retryMs: RECONNECT_MS });
+  /** `setup` is a command for each new connection. */
+  constructor(readonly node: Endpoint, readonly database: number, setup: readonly string[] | null) {
+    this.connection = new RetryingConnection({
+      ...node,
+      ...setup && { setup },
+      retryMs: RECONNECT_MS,
+    });
   }
 
   /** Writes the batch's columns as the fields `names`. `options` are the words before FIELDS. */
@@ -72,11 +73,14 @@ export class NodeLink implements Disposable {
     const commands = this.#commands;
     commands.clear();
     for (let row = 0; row < keys.count; row++) addCommand(commands, [name, keys.bytesOf(row)]);
-    return this.connection.send(commands, this.database, 1, onReply);
+    return this.#untilClosed(() => this.connection.send(commands, this.database, 1, onReply));
   }
 
-  [Symbol.dispose](): void {
-    this.connection.close();
+  /** Ends the running call too. Closing the socket would not end a write to a frozen node. */
+  close(): void {
+    const { connection } = this;
+    connection.close();
+    this.#rejectCall(new ConnectionError(connection, `${connection.name} is no longer a primary`));
   }
 
   /** Sends `name numkeys key ...` and then `rest`, without an object for each key. */
@@ -95,15 +99,18 @@ export class NodeLink implements Disposable {
     return this.#send(name);
   }
 
-  /** Any node takes these commands, so a refusal during a failover only needs a delay. */
   async #send(name: string): Promise<RawReply> {
-    for (let retries = 0;; retries++) {
-      const reply = await this.connection.queryBatch(this.#commands, this.database);
-      if (!(reply instanceof ErrorReply)) return reply;
-      if (!IS_REDIRECTED.test(reply.reason) || retries === REDIRECT_RETRIES_MAX) {
-        throw new ErrorReply(this.connection.name, name, reply.reason);
-      }
-      await sleep(REDIRECT_RETRY_MS);
-    }
+    const { connection, database } = this;
+    const reply = await this.#untilClosed(() => connection.queryBatch(this.#commands, database));
+    if (reply instanceof ErrorReply) throw new ErrorReply(connection.name, name, reply.reason);
+    return reply;
+  }
+
+  #untilClosed<Result>(call: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#rejectCall = reject;
+      if (this.connection.isClosed) this.close();
+      else call().then(resolve, reject);
+    });
   }
 }

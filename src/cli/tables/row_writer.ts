@@ -4,9 +4,12 @@ import { STATUS } from "../client/reply_reader.ts";
 import type { NodeLink } from "./node_link.ts";
 import type { RowBatch } from "./row_batch.ts";
 import type { TableTarget } from "./table_target.ts";
+import { ValueSet } from "./value_set.ts";
 
 export class RowWriter {
   writtenCount = 0;
+  /** The keys of the written rows that have only nulls, and so store no field. */
+  readonly emptyRows: ValueSet = new ValueSet();
 
   /** `options` are the words of HSETROWS before FIELDS. */
   constructor(
@@ -23,6 +26,12 @@ export class RowWriter {
         throw error instanceof ErrorReply ? await explained(error, batch, link) : error;
       }
       this.writtenCount += batch.count;
+      const { keys, columns } = batch;
+      // A null float is stored as NaN.
+      if (columns.some(({ format }) => format !== "BYTES")) return;
+      for (let row = 0; row < batch.count; row++) {
+        if (columns.every((cells) => cells.isNull(row))) this.emptyRows.add(keys, row);
+      }
     });
   }
 }

@@ -5,8 +5,9 @@ import { endpointOf } from "../client/client_options.ts";
 import { onStopSignal } from "../stop_signal.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
-import { watchServers } from "../transfer/server_checks.ts";
 import { describeExpiry } from "./expiring_rows.ts";
+import { LoadLock } from "./load_lock.ts";
+import { watchRows } from "./lost_rows.ts";
 import { RowComparison } from "./row_comparison.ts";
 import { RowSource } from "./row_source.ts";
 import { RowWriter } from "./row_writer.ts";
@@ -33,7 +34,7 @@ export async function importTable(
   using line = new ProgressLine(output.progress);
   const table = new Table(path, (other) => output.warn(`${other} is not Parquet, and is left out`));
   const source = new RowSource(table, options, line);
-  const target = await TableTarget.find(endpointOf(options), options.db ?? 0);
+  using target = await TableTarget.find(endpointOf(options), options.db ?? 0);
   const { headline, notes, differenceCount } =
     await (options.verify ? verify(source, target, options) : load(source, target, options));
   line.clear();
@@ -48,17 +49,22 @@ async function load(
   target: TableTarget,
   { replace, ttl, prune, force = false }: TableOptions,
 ): Promise<Outcome> {
-  const checkServers = await watchServers(target.nodes, true);
-  const stale = prune ? new StaleRows(source, target, replace) : null;
-  await stale?.find();
-  if (!force) stale?.checkShare();
+  const interruption = new AbortController();
+  using _signals = onStopSignal(() => interruption.abort(new Error("the import was interrupted")));
+  await using lock = prune ? await LoadLock.take(target, source.template) : null;
+  target.beforeCall = async () => {
+    interruption.signal.throwIfAborted();
+    await lock?.renew();
+  };
+  const checkRows = await watchRows(target);
+  const stale = prune ? await StaleRows.find(source, target) : null;
+  if (!force) stale?.check();
   const words = [...replace ? ["REPLACE"] : [], ...ttl === undefined ? [] : ["EX", String(ttl)]];
   const writer = new RowWriter(target, source.fields, words);
   const notes: string[] = [];
-  using _signals = onStopSignal(() => target.interrupt());
   try {
     await writer.write(source.batches(target.nodes.length));
-    await checkServers();
+    await checkRows(source.keys.all, writer.emptyRows);
     await stale?.remove();
     const expiry = ttl === undefined
       ? await describeExpiry(source.keys.all, target)
@@ -72,11 +78,15 @@ async function load(
       cause,
     });
   }
-  if (stale !== null) {
-    const effect = replace ? "deleted" : "removed these columns from";
-    notes.push(`--prune ${effect} ${counted(stale.count, "row")} that the table lacks`);
+  const emptyCount = writer.emptyRows.size;
+  if (emptyCount > 0) {
+    notes.push(`${counted(emptyCount, "row")} had only nulls, and stored no field`);
   }
-  return { headline: `${counted(writer.writtenCount, "row")} stored`, notes, differenceCount: 0 };
+  if (stale !== null) {
+    notes.push(`--prune deleted ${counted(stale.count, "row")} that the table lacks`);
+  }
+  const headline = `${counted(writer.writtenCount - emptyCount, "row")} stored`;
+  return { headline, notes, differenceCount: 0 };
 }
 
 /** Finds what a load with the same flags would change. */
@@ -89,8 +99,7 @@ async function verify(
   await comparison.run(target);
   const { equalCount, differences } = comparison;
   if (prune) {
-    const stale = new StaleRows(source, target, replace);
-    await stale.find();
+    const stale = await StaleRows.find(source, target);
     for (const key of stale.keyTexts()) differences.add("the table lacks the row", key);
   }
   return {

@@ -2,7 +2,8 @@
 import { rangesOf, rangesText, SLOTS } from "../../bytes/slots.ts";
 import { askOnce, type Endpoint, ErrorReply, type Reply } from "../client/connection.ts";
 
-type SlotsRow = readonly [first: number, last: number, ...nodes: [string, number, string][]];
+type SlotsNode = readonly [host: string, port: number, id: string];
+type SlotsRow = readonly [first: number, last: number, ...nodes: SlotsNode[]];
 
 export class SlotsUnserved extends Error {
   constructor(seed: Endpoint) {
@@ -14,17 +15,22 @@ export class ClusterMap {
   /** Each slot's primary; undefined if it has none. */
   readonly owners = new Array<Endpoint | undefined>(SLOTS).fill(undefined);
   readonly primaries: readonly Endpoint[];
+  /** The primaries and their replicas. */
+  readonly nodes: readonly Endpoint[];
+  readonly #endpointOf: (node: SlotsNode) => Endpoint;
 
-  /**
-   * Uses `seed` to reach the node `seedId`, whose announced address may be unreachable from here.
-   */
-  private constructor(rows: readonly SlotsRow[], seed: Endpoint, seedId: Reply) {
-    const byId = new Map<string, Endpoint>();
-    for (const [first, last, [host, port, id]] of rows) {
-      if (!byId.has(id)) byId.set(id, id === seedId ? seed : seed.at!(host, port));
-      this.owners.fill(byId.get(id), first, last + 1);
+  private constructor(rows: Reply, endpointOf: (node: SlotsNode) => Endpoint) {
+    const primaries = new Set<Endpoint>();
+    const nodes = new Set<Endpoint>();
+    for (const [first, last, ...members] of rows as unknown as SlotsRow[]) {
+      const [primary, ...replicas] = members.map(endpointOf);
+      this.owners.fill(primary, first, last + 1);
+      primaries.add(primary);
+      for (const node of [primary, ...replicas]) nodes.add(node);
     }
-    this.primaries = [...byId.values()];
+    this.primaries = [...primaries];
+    this.nodes = [...nodes];
+    this.#endpointOf = endpointOf;
   }
 
   /** Reads the slot map through `seed`. Returns null for a standalone server. */
@@ -42,8 +48,21 @@ export class ClusterMap {
       if (/cluster_enabled:1|mode,cluster/.test(String(info))) throw error;
       return null;
     }
-    const id = await askOnce(seed, ["CLUSTER", "MYID"]);
-    return new ClusterMap(rows as unknown as SlotsRow[], seed, id);
+    const seedId = await askOnce(seed, ["CLUSTER", "MYID"]);
+    const others = new Map<string, Endpoint>();
+    // The seed's announced address may be unreachable from here.
+    return new ClusterMap(
+      rows,
+      ([host, port, id]) =>
+        id === seedId
+          ? seed
+          : others.getOrInsertComputed(`${id} ${host} ${port}`, () => seed.at!(host, port)),
+    );
+  }
+
+  /** Reads the map again through one of its nodes. A node keeps its `Endpoint`. */
+  async reread(node: Endpoint, timeoutMs: number): Promise<ClusterMap> {
+    return new ClusterMap(await askOnce(node, ["CLUSTER", "SLOTS"], timeoutMs), this.#endpointOf);
   }
 
   get isComplete(): boolean {

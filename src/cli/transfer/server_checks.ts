@@ -10,8 +10,9 @@ import { askOnce, type Endpoint } from "../client/connection.ts";
 export async function watchServers(
   nodes: readonly Endpoint[],
   areTargets = false,
+  askInfo: (node: Endpoint) => Promise<unknown> = (node) => askOnce(node, ["INFO"]),
 ): Promise<() => Promise<string[]>> {
-  const read = (node: Endpoint): Promise<string> => askOnce(node, ["INFO"]).then(String, () => "");
+  const read = (node: Endpoint): Promise<string> => askInfo(node).then(String, () => "");
   const runIdOf = (info: string): string | undefined => /^run_id:(\w+)/m.exec(info)?.[1];
   const before = await Promise.all(nodes.map(read));
   return async () => {

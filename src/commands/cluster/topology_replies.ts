@@ -92,7 +92,8 @@ export function replyFailureReports(c: CommandContext, facts: GroupFacts): void 
   if (findNode(c, facts) !== null) c.reply.integer(0);
 }
 
-export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFacts): void {
+export function replyInfo(c: CommandContext, { groups, epoch }: GroupFacts): void {
+  const { reply, services } = c;
   const count = (some: readonly GroupOfSlots[]) =>
     some.reduce((sum, { slots }) => sum + slotCount(slots), 0);
   const assigned = count(groups), served = count(groups.filter(hasPrimary));
@@ -112,6 +113,7 @@ export function replyInfo({ reply }: CommandContext, { groups, epoch }: GroupFac
       ["cluster_stats_messages_sent", 0],
       ["cluster_stats_messages_received", 0],
       ["total_cluster_links_buffer_limit_exceeded", 0],
+      ["cluster_consistency", services.config.consistency],
     ].map(([name, value]) => `${name}:${value}\r\n`).join(""),
   );
 }

@@ -143,9 +143,8 @@ class ServerTest(unittest.TestCase):
     def test_a_refresh_without_replace_keeps_other_columns(self) -> None:
         self.load(self.users[["user_id", "spend", "seller"]], "'user:{user_id}'")
         self.r.execute_command("HSETEX", "user:7", "XX", "EX", 3600, "FIELDS", 1, "clicks_1h", 4)
-        self.load(self.users[["user_id", "spend"]][100:], "}' --prune")
-        self.assertEqual(set(self.r.hkeys("user:7")), {b"seller", b"clicks_1h"})
-        self.assertEqual(set(self.r.hkeys("user:100")), {b"seller", b"spend"})
+        self.load(self.users[["user_id", "spend"]], "'user:{user_id}'")
+        self.assertEqual(set(self.r.hkeys("user:7")), {b"seller", b"spend", b"clicks_1h"})
 
     def test_reads_take_no_keys_and_refuse_text(self) -> None:
         self.assertEqual(self.guide.read_matrix(self.r, numpy.array([]), ["a"]).shape, (0, 1))

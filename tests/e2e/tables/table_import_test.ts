@@ -138,8 +138,9 @@ Deno.test("import refuses flags that do not apply to its source", async () => {
     [[path, ...USER_KEY, "--verify", "--prune", "--force"], /cannot be used with/],
     [[path, ...USER_KEY, "--verify", "--ttl", "5"], /cannot be used with/],
     [[path, ...USER_KEY, "--force"], /--force applies only to --prune/],
-    [[path, "--key", "{id}:user", "--prune"], /fixed prefix/],
-    [[path, "--key", "{{{id}}}", "--prune"], /fixed prefix/],
+    [[path, ...USER_KEY, "--prune"], /needs --replace, which deletes the fields that others/],
+    [[path, "--key", "{id}:user", "--replace", "--prune"], /fixed prefix/],
+    [[path, "--key", "{{{id}}}", "--replace", "--prune"], /fixed prefix/],
     [[path, "--key", "id"], /must name a column in braces/],
     [[path, "--key", "user:{id"], /unpaired \{/],
     [[dump, "--ttl", "5"], /--ttl applies only to Parquet/],
@@ -148,6 +149,20 @@ Deno.test("import refuses flags that do not apply to its source", async () => {
   for (const [args, message] of cases) {
     assert.match(await imports(2, { port: 1 }, ...args), message);
   }
+});
+
+Deno.test("a row of nulls that stores no field is not counted as stored", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const columns = { id: ids(0, 3), n: [1n, null, null], text: [null, "a", null] };
+  assert.match(
+    await imports(0, server, writeParquet(folder, "t.parquet", columns), ...USER_KEY),
+    /: 2 rows stored[^]*1 row had only nulls, and stored no field/,
+  );
+  assert.equal(await ask(server, "DBSIZE"), 2);
+  const withFloats = writeParquet(folder, "t.parquet", { ...columns, x: [1.5, null, null] });
+  assert.match(await imports(0, server, withFloats, ...USER_KEY), /: 3 rows stored/);
+  assert.equal(await ask(server, "DBSIZE"), 3);
 });
 
 Deno.test("--latest keeps each key's row with the greatest value", async () => {

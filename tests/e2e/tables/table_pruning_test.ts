@@ -7,11 +7,13 @@ import {
   USER_KEY,
   writeParquet,
 } from "../../support/data/parquet_files.ts";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
 
-const PRUNE = [...USER_KEY, "--prune"];
+const PRUNE = [...USER_KEY, "--replace", "--prune"];
+const LOCK = "mayfly-import:user:{}";
 
 function numbered(folder: DataDirectory, from: number, to: number): string {
   return writeParquet(folder, "t.parquet", {
@@ -21,10 +23,10 @@ function numbered(folder: DataDirectory, from: number, to: number): string {
   });
 }
 
-Deno.test("--prune removes the table's columns from the rows that it lacks", async () => {
+Deno.test("--prune deletes the hashes with an integer ID and one of the table's columns", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
-  await imports(0, server, numbered(folder, -1, 4), ...USER_KEY);
+  await imports(0, server, numbered(folder, -1, 21), ...USER_KEY);
   const others = [
     "user:7:cart",
     "user:admin",
@@ -35,46 +37,86 @@ Deno.test("--prune removes the table's columns from the rows that it lacks", asy
     "user:9\n",
   ];
   for (const key of others) await ask(server, "HSET", key, "n", "kept");
-  await ask(server, "HSET", "user:3", "clicks", "1");
-  await ask(server, "SET", "user:8", "text");
-  const path = numbered(folder, 0, 3);
-  assert.match(await imports(0, server, path, ...PRUNE), /removed these columns from 2 rows/);
-  const expected = {
-    ...Object.fromEntries([0, 1, 2].map((id) => [`user:${id}`, { n: `${id}`, m: `${id}` }])),
+  await ask(server, "HSET", "user:20", "clicks", "1");
+  await ask(server, "HSET", "user:70", "clicks", "1");
+  await ask(server, "SET", "user:80", "text");
+  const path = numbered(folder, 0, 20);
+  assert.match(await imports(0, server, path, ...PRUNE), /deleted 2 rows/);
+  assert.deepEqual(await hashesOf(server), {
+    ...Object.fromEntries(ids(0, 20).map((id) => [`user:${id}`, { n: `${id}`, m: `${id}` }])),
     ...Object.fromEntries(others.map((key) => [key, { n: "kept" }])),
-    "user:8": "+string",
-  };
-  assert.deepEqual(await hashesOf(server), { ...expected, "user:3": { clicks: "1" } });
-  assert.match(await imports(0, server, path, ...PRUNE), /from 0 rows/);
-  assert.match(await imports(0, server, path, ...PRUNE, "--replace"), /deleted 1 row /);
-  assert.deepEqual(await hashesOf(server), expected);
+    "user:70": { clicks: "1" },
+    "user:80": "+string",
+  });
+  assert.match(await imports(0, server, path, ...PRUNE), /deleted 0 rows/);
 });
 
-Deno.test("--prune lets a string match a colon only if the table's keys have one", async () => {
+Deno.test("--prune lets a string ID match any text, and keeps hashes without its columns", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   const flags = ["--key", "é[v*]:{id}.x", "--prune", "--replace", "--force"];
-  const stored = ["é[v*]:a:cart.x", "é[v*]:gone.x", "é[v*]:goneyx", "év:gone.x"];
-  for (const key of stored) await ask(server, "HSET", key, "n", "1");
-  const keysAfter = async (id: string): Promise<string[]> => {
+  const kept = ["é[v*]:a:cart.x", "é[v*]:goneyx", "év:gone.x"];
+  await ask(server, "HSET", kept[0], "lamp", "1");
+  for (const key of ["é[v*]:sso:gone.x", ...kept.slice(1)]) {
+    await ask(server, "HSET", key, "n", "1");
+  }
+  for (const id of ["a", "b:c", "d"]) {
     await imports(0, server, writeParquet(folder, "t.parquet", { id: [id], n: [1n] }), ...flags);
-    return Object.keys(await hashesOf(server)).sort();
-  };
-  assert.deepEqual(await keysAfter("a"), ["é[v*]:a.x", stored[0], stored[2], stored[3]]);
-  assert.deepEqual(await keysAfter("b:c"), ["é[v*]:b:c.x", stored[2], stored[3]]);
+    const keys = Object.keys(await hashesOf(server));
+    assert.deepEqual(keys.sort(), [`é[v*]:${id}.x`, ...kept].sort());
+  }
 });
 
-Deno.test("--prune needs --force for over half of the rows, and then writes nothing", async () => {
+Deno.test("--prune needs --force for a string ID's hash that has another field too", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const table = (n: bigint): string =>
+    writeParquet(folder, "t.parquet", { id: ids(0, 50).map(String), n: Array(50).fill(n) });
+  await imports(0, server, table(1n), ...PRUNE);
+  await ask(server, "HSET", "user:7:cart", "n", "2", "lamp", "1");
+  await ask(server, "HSET", "user:gone", "n", "2");
+  const before = await hashesOf(server);
+  assert.match(
+    await imports(1, server, table(2n), ...PRUNE),
+    /1 key with fields that the table lacks, such as "user:7:cart", so nothing was written/,
+  );
+  assert.deepEqual(await hashesOf(server), before);
+  assert.match(await imports(0, server, table(2n), ...PRUNE, "--force"), /deleted 2 rows/);
+  assert.equal(await ask(server, "DBSIZE"), 50);
+});
+
+Deno.test("--prune needs --force for over a tenth of the rows, and then writes nothing", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   await imports(0, server, numbered(folder, 0, 20_000), ...PRUNE);
-  const shifted = numbered(folder, 10_001, 50_000);
-  assert.match(await imports(1, server, shifted, ...PRUNE), /remove 10001 of 20000 rows.*--force/);
+  const shifted = numbered(folder, 2001, 50_000);
+  assert.match(await imports(1, server, shifted, ...PRUNE), /delete 2001 of 20000 rows.*--force/);
   assert.equal(await ask(server, "DBSIZE"), 20_000);
-  await imports(0, server, numbered(folder, 10_000, 20_000), ...PRUNE);
-  assert.equal(await ask(server, "DBSIZE"), 10_000);
+  await imports(0, server, numbered(folder, 2000, 20_000), ...PRUNE);
+  assert.equal(await ask(server, "DBSIZE"), 18_000);
   await imports(0, server, numbered(folder, 0, 1), ...PRUNE, "--force");
   assert.deepEqual(await hashesOf(server), { "user:0": { n: "0", m: "0" } });
+});
+
+Deno.test("a second load with --prune of one template fails, whatever its columns", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const slow = imports(1, server, numbered(folder, 0, 6000), ...PRUNE, "--rate", "100");
+  await until("the first load writes", async () => await ask(server, "EXISTS", "user:0") === 1);
+  const other = writeParquet(folder, "other.parquet", { user_id: [-1n], x: [1n] });
+  assert.match(
+    await imports(1, server, other, "--key", "user:{user_id}", "--replace", "--prune"),
+    /another import with --prune is loading the keys "user:\{\}", so nothing was written/,
+  );
+  assert.equal(await ask(server, "EXISTS", "user:-1"), 0);
+  await imports(0, server, other, "--key", "item:{user_id}", "--replace", "--prune");
+  const ttlMs = Number(await ask(server, "PTTL", LOCK));
+  assert.ok(ttlMs > 0 && ttlMs <= 60_000, `${ttlMs}`);
+
+  // The lock passes to another load, as it may after a stall.
+  await ask(server, "SET", LOCK, "successor");
+  assert.match(await slow, /the lock "mayfly-import:user:\{\}" has expired or was removed/);
+  assert.equal(await ask(server, "GET", LOCK), "successor");
 });
 
 Deno.test("--verify also finds what --prune and --replace would remove", async () => {
@@ -85,8 +127,8 @@ Deno.test("--verify also finds what --prune and --replace would remove", async (
   const flags = [numbered(folder, 0, 2), ...USER_KEY, "--columns", "n"];
   await imports(0, server, ...flags, "--verify");
   assert.match(
-    await imports(1, server, ...flags, "--verify", "--prune"),
-    /2 of 2 rows equal[^]* 7 different: the table lacks the row: "user:[2-8]"[^]*found 7 diff/,
+    await imports(1, server, ...flags, "--verify", "--replace", "--prune"),
+    / 7 different: the table lacks the row: "user:[2-8]"[^]*found 9 diff/,
   );
   assert.match(
     await imports(1, server, ...flags, "--verify", "--replace"),
@@ -106,8 +148,9 @@ Deno.test("--prune removes nothing after a load that has failed", async () => {
   await ask(server, "RPUSH", "user:4", "a");
   await ask(server, "SET", "user:6", "b");
   assert.match(
-    await imports(1, server, numbered(folder, 1, 8), ...PRUNE),
+    await imports(1, server, numbered(folder, 1, 8), ...PRUNE, "--force"),
     /the key "user:4" holds a list, not a hash\. At least 0 of 7 rows were written/,
   );
   assert.equal(await ask(server, "HLEN", "user:0"), 2);
+  assert.equal(await ask(server, "EXISTS", LOCK), 0);
 });

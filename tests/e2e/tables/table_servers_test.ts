@@ -2,14 +2,15 @@
 // `mayfly import` of a table into full, restarting, restricted and clustered servers.
 import assert from "node:assert/strict";
 import { ids, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
-import { needs, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
+import { needs, needsAll, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import { ask, fill, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { MayflyProcess, runMayfly, startServer } from "../../support/servers/server.ts";
 
 const SLOWLY = ["--rate", "2000"];
+const PRUNE = ["--replace", "--prune"];
 
 function tableOf(folder: DataDirectory, from: number, to: number, textBytes = 8): string {
   const id = ids(from, to);
@@ -32,7 +33,7 @@ Deno.test("a full or evicting server fails the import before any pruning", async
     flags: ["--maxmemory", "16mb", ...data.flags("never")],
   });
   await ask(server, "HSET", "user:-1", "text", "stale");
-  const flags = [tableOf(folder, 0, 40_000, 1000), ...USER_KEY, "--prune", "--force"];
+  const flags = [tableOf(folder, 0, 40_000, 1000), ...USER_KEY, ...PRUNE, "--force"];
   const full = await imports(1, server, ...flags);
   assert.match(full, /rejected HSETROWS: OOM /);
   const [, written] = /At least (\d+) of 40000 rows were written/.exec(
@@ -41,11 +42,31 @@ Deno.test("a full or evicting server fails the import before any pruning", async
   assert.ok(Number(written) > 0 && Number(written) < Number(await ask(server, "DBSIZE")), full);
   await ask(server, "FLUSHALL", "SYNC");
   await ask(server, "HSET", "user:-1", "text", "stale");
+  await ask(server, "CONFIG", "SET", "maxmemory-policy", "volatile-ttl");
   assert.match(
-    await imports(1, server, ...flags, "--ttl", "1h"),
-    /has evicted \d+ keys.* 40000 of/,
+    await imports(1, server, ...flags, "--ttl", "30s"),
+    /has evicted or lost \d+ loaded rows, such as "user:\d+".* 40000 of/,
   );
   assert.equal(await ask(server, "HGET", "user:-1", "text"), "stale");
+});
+
+Deno.test("a refresh that evicts only a cache beside its table prunes", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using server = await startServer({
+    flags: ["--maxmemory", "16mb", "--cache-rule", "answer:* evict=yes", ...data.flags("never")],
+  });
+  await fill(server, "answer:", 20_000, 1000);
+  await ask(server, "HSET", "user:-1", "text", "stale");
+  const cachedCount = Number(await ask(server, "DBSIZE"));
+  const text = ids(0, 4000).map((id) => id === 7n ? null : `${id}`.padEnd(1000));
+  const path = writeParquet(folder, "t.parquet", { id: ids(0, 4000), text });
+  assert.match(
+    await imports(0, server, path, ...USER_KEY, ...PRUNE, "--force"),
+    /3999 rows stored[^]*deleted 1 row /,
+  );
+  assert.ok(Number(await ask(server, "DBSIZE")) < cachedCount + 2000);
+  await imports(0, server, path, ...USER_KEY, ...PRUNE, "--verify");
 });
 
 Deno.test("an import outlasts a dropped connection, fails with the server, and can be repeated", async () => {
@@ -61,14 +82,15 @@ Deno.test("an import outlasts a dropped connection, fails with the server, and c
 
   await ask(first, "FLUSHALL", "SYNC");
   await ask(first, "HSET", "user:-1", "text", "stale");
-  const lost = imports(1, first, ...flags, ...SLOWLY, "--prune", "--force");
+  const lost = imports(1, first, ...flags, ...SLOWLY, ...PRUNE, "--force");
   await untilKeys(first, 500);
   await first.kill();
   const [, written] = /cannot reach .* At least (\d+) of 4000 rows/.exec(await lost)!;
   await using second = await startServer({ flags: data.flags("always") });
   assert.ok(Number(await ask(second, "DBSIZE")) > Number(written));
   assert.equal(await ask(second, "EXISTS", "user:-1"), 1);
-  await imports(0, second, ...flags, "--prune");
+  await ask(second, "DEL", "mayfly-import:user:{}");
+  await imports(0, second, ...flags, ...PRUNE);
   await second.kill();
   await using third = await startServer({ flags: data.flags("always") });
   assert.match(await imports(0, third, ...flags, "--verify"), /4000 of 4000 rows equal/);
@@ -82,7 +104,7 @@ Deno.test(
     using folder = new DataDirectory();
     await using server = await startServer();
     await ask(server, "HSET", "user:-1", "text", "stale");
-    const flags = [...USER_KEY, ...SLOWLY, "--prune", "--force", "-p", `${server.port}`];
+    const flags = [...USER_KEY, ...SLOWLY, ...PRUNE, "--force", "-p", `${server.port}`];
     const loader = new MayflyProcess(["import", tableOf(folder, 0, 40_000), ...flags], {});
     await untilKeys(server, 100);
     loader.signal("SIGINT");
@@ -100,7 +122,7 @@ Deno.test("a restart fails the import before any pruning", needsUnix("SIGSTOP"),
   using data = new DataDirectory();
   await using first = await startServer({ flags: data.flags("always") });
   await ask(first, "HSET", "user:-1", "text", "stale");
-  const flags = [...USER_KEY, ...SLOWLY, "--prune", "--force", "-p", `${first.port}`];
+  const flags = [...USER_KEY, ...SLOWLY, ...PRUNE, "--force", "-p", `${first.port}`];
   const loader = new MayflyProcess(["import", tableOf(folder, 0, 8000), ...flags], {});
   await untilKeys(first, 100);
   // A stopped loader cannot give up while the server starts.
@@ -130,7 +152,12 @@ Deno.test("an import needs only the permission for HSETROWS on its keys", async 
     await imports(1, server, ...flags, "--key", "item:{id}"),
     /rejected HSETROWS: NOPERM/,
   );
-  assert.match(await imports(1, server, ...flags, ...USER_KEY, "--prune"), /rejected SCAN: NOPERM/);
+  assert.match(await imports(1, server, ...flags, ...USER_KEY, ...PRUNE), /rejected SET: NOPERM/);
+  const rules = ["~mayfly-import:*", "+set", "+delifeq", "+scan", "+hrows", "+hlen"];
+  await ask(server, "ACL", "SETUSER", "loader", ...rules);
+  await ask(server, "HSET", "user:-1", "text", "stale");
+  assert.match(await imports(0, server, ...flags, ...USER_KEY, ...PRUNE), /deleted 1 row /);
+  assert.equal(await ask(server, "DBSIZE"), 9);
 });
 
 Deno.test("an import says that Redis cannot take a table", needsReference(), async () => {
@@ -145,7 +172,7 @@ Deno.test("an import runs on Node.js", needsNodeRuntime(), async () => {
   await ask(server, "HSET", "user:-1", "text", "stale");
   tableOf(folder, 0, 50_000);
   const args = ["import", folder.path, ...USER_KEY, "-p", `${server.port}`];
-  for (const flags of [["--prune", "--force"], ["--verify"]]) {
+  for (const flags of [[...PRUNE, "--force"], ["--verify"]]) {
     const { code, stderr } = await runMayfly([...args, ...flags], { runtime: "node" });
     assert.deepEqual([code, stderr], [0, ""]);
   }
@@ -177,11 +204,53 @@ Deno.test(
 
     const flags = [tableOf(folder, 2000, 60_000), ...USER_KEY];
     assert.match(
-      await imports(0, second, ...flags, "--prune"),
-      /58000 rows stored[^]*from 2000 rows/,
+      await imports(0, second, ...flags, ...PRUNE, "--force"),
+      /58000 rows stored[^]*deleted 2000 rows/,
     );
     await imports(0, first, ...flags, "--verify");
     const [one, other] = await sizes();
     assert.deepEqual([one + other, Math.min(one, other) > 25_000], [58_000, true]);
+  },
+);
+
+for (const signal of ["SIGKILL", "SIGSTOP"] as const) {
+  Deno.test(
+    `a refresh continues on the new primary after ${signal}, and loses no row at the level ONE`,
+    needsAll(needs("nats-server"), needsUnix(signal)),
+    async () => {
+      using folder = new DataDirectory();
+      await using cluster = await NodeGroup.start();
+      const [primary, replica] = await cluster.addPair(
+        ...["--consistency", "one", "--cluster-forward", "no"],
+      );
+      await imports(0, replica, tableOf(folder, -10, 200), ...USER_KEY);
+      const flags = [tableOf(folder, 0, 12_000, 500), ...USER_KEY, ...PRUNE];
+      const load = imports(0, primary, ...flags, ...SLOWLY);
+      await untilKeys(primary, 2000);
+      Deno.kill(primary.pid, signal);
+      try {
+        assert.match(await load, /12000 rows stored[^]*deleted 10 rows/);
+      } finally {
+        await cluster.kill(primary);
+      }
+      await imports(0, replica, ...flags, "--verify");
+      assert.equal(await ask(replica, "DBSIZE"), 12_000);
+    },
+  );
+}
+
+Deno.test(
+  "a load asks for QUORUM only where the default is lower",
+  needs("nats-server"),
+  async () => {
+    using folder = new DataDirectory();
+    const path = tableOf(folder, 0, 9);
+    for (const level of ["one", "all"]) {
+      await using cluster = await NodeGroup.start();
+      const node = await cluster.primary([await cluster.add("--consistency", level)]);
+      await imports(0, node, path, ...USER_KEY);
+      const calls = String(await ask(node, "INFO", "commandstats"));
+      assert.equal(calls.includes("cmdstat_client|consistency:"), level === "one");
+    }
   },
 );
