@@ -63,10 +63,10 @@ export class MemoryAdmission {
     this.#hasHeadroom = true;
     const { services: { settings }, nowMs } = this.#context;
     // Nothing is evicted during CLIENT PAUSE, which admits only scripts that do not write.
-    if (!account.isOverdrawn || settings.pauseEndsAtMs > nowMs) return true;
+    if (!this.#isOverLimit || settings.pauseEndsAtMs > nowMs) return true;
     if (!this.#reservation.admitsRemovals(0)) return false;
     const hasEvicted = this.#catchUp();
-    this.#isFull = account.isOverdrawn && !hasEvicted;
+    this.#isFull = this.#isOverLimit && !hasEvicted;
     this.#hasHeadroom = account.hasHeadroom(0);
     return !hasEvicted ||
       this.#hasHeadroom && account.overdraftBytes <= account.limitBytes * OVERDRAFT_FRACTION_MAX;
@@ -96,13 +96,22 @@ export class MemoryAdmission {
   }
 
   /**
+   * Whether a script or transaction has to free memory first. It gets no tolerance if nothing can be
+   * evicted. Scripts would fill that too, and leave more than plain commands or an import can store.
+   */
+  get #isOverLimit(): boolean {
+    const account = this.#account;
+    return account.isOverdrawn || account.exceedsLimit && !this.#reservation.evictor.hasVictims;
+  }
+
+  /**
    * Frees memory for one time slice, or until the overdraft is gone. Returns whether eviction is
    * making progress.
    */
   #catchUp(): boolean {
     const { staging, nowMs } = this.#context, endsAtMs = performance.now() + SLICE_MS;
     while (staging.reclaim(nowMs, 0)) {
-      if (!this.#account.isOverdrawn || performance.now() >= endsAtMs) return true;
+      if (!this.#isOverLimit || performance.now() >= endsAtMs) return true;
     }
     return false;
   }

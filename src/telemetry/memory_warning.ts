@@ -3,19 +3,23 @@ import { EVICTION_REMEDIES } from "../protocol/error_replies.ts";
 
 /** The share of `maxmemory` above which the log warns. `deploy/monitoring/alerts.yaml` has it too. */
 const WARNING_SHARE = 4 / 5;
-/** The warning is repeated only after the share has been below this one, because it is an estimate. */
+/** It warns once more above this share, at which writes fail. */
+const FULL_SHARE = 0.99;
+/** The warnings are repeated only after the share has been below this one, because it is an estimate. */
 const RESET_SHARE = 7 / 10;
 
 export class MemoryWarning {
-  #hasWarned = false;
+  /** The share above which the next warning is due. */
+  #dueShare: number = WARNING_SHARE;
 
   /** Returns the text of a warning that is due, or null. */
   check(unevictableBytes: number, limitBytes: number): string | null {
     const share = unevictableBytes / limitBytes;
-    if (share < RESET_SHARE) this.#hasWarned = false;
-    if (share <= WARNING_SHARE || this.#hasWarned) return null;
-    this.#hasWarned = true;
+    if (share < RESET_SHARE) this.#dueShare = WARNING_SHARE;
+    if (share <= this.#dueShare) return null;
+    const isFull = share > FULL_SHARE;
+    this.#dueShare = isFull ? Infinity : FULL_SHARE;
     return `keys that cannot be evicted take about ${Math.round(share * 100)} % of maxmemory, ` +
-      `and writes get -OOM once it is full: ${EVICTION_REMEDIES}`;
+      `and writes get -OOM${isFull ? "" : " once it is full"}: ${EVICTION_REMEDIES}`;
   }
 }

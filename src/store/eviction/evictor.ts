@@ -12,6 +12,7 @@
 // Evicting small keys only frees slots, so pages are then compacted, or as a last resort emptied.
 // Expiry and compaction lose no key, so both come before further evictions.
 // Memory that is about to be freed in any shard (`pending_memory.ts`) comes before the first one.
+import { NO_EVICTION } from "../../config/eviction_policies.ts";
 import { DISK_KEYS_FRACTION_MAX } from "../../limits.ts";
 import * as L from "../layout.ts";
 import { isOnDisk } from "../record.ts";
@@ -90,7 +91,9 @@ export class Evictor {
 
   /** Whether the policy may evict any of the keys that exist. */
   get hasVictims(): boolean {
-    return this.evictable.hasCandidates(this.#choice.policy) || !this.#victims.hasUnevictableKeys;
+    const { policy } = this.#choice;
+    return this.evictable.hasCandidates(policy) ||
+      policy !== NO_EVICTION && !this.#victims.hasUnevictableKeys;
   }
 
   /** Sets the policy, the time and the admission setting for the calls that follow. */

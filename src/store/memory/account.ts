@@ -233,6 +233,12 @@ export class Account {
     return words[ACCOUNT_USED] > limit + (limit >>> 5) + words[ACCOUNT_LENT];
   }
 
+  /** Like `isOverdrawn`, without the tolerance. */
+  get exceedsLimit(): boolean {
+    const words = this.#words;
+    return words[ACCOUNT_USED] > words[ACCOUNT_LIMIT] + words[ACCOUNT_LENT];
+  }
+
   /** Runs `finish` with the whole overdraft, for a write that cannot stop where it is. */
   withOverdraft<Result>(finish: () => Result): Result {
     const { overdraft } = this;

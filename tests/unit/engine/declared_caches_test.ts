@@ -139,3 +139,20 @@ Deno.test("only the buckets of the cache are marked among many keys with a TTL",
     words.map((word) => (word >>> 0).toString(2)).join("").replaceAll("0", "").length;
   assert.ok(markCount > 0 && markCount <= 20, `${markCount} marks`);
 });
+
+Deno.test("scripts and transactions fill a server no further than plain commands do", async () => {
+  const value = "x".repeat(1000);
+  const writes = [
+    (key: string) => [["EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", "1", key, value]],
+    (key: string) => [["MULTI"], ["SET", key, value], ["EXEC"]],
+  ];
+  for (const write of writes) {
+    const cache = new SmallCache("--maxmemory", "16mb");
+    let replies = "";
+    for (let n = 0; !replies.includes(OOM); n++) {
+      replies = (await cache.client.pipeline(write(`job:${n}`))).map(plain).join();
+    }
+    const { overdraftBytes, limitBytes } = cache.path.engine.store.account;
+    assert.ok(overdraftBytes < limitBytes / 100, `${overdraftBytes}`);
+  }
+});

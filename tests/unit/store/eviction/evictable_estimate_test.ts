@@ -57,18 +57,12 @@ Deno.test("unevictableBytes() follows new sizes and a new policy at once", async
   assert.equal(cache.tenths(false), 5);
 });
 
-Deno.test("MemoryWarning names the remedies once above four fifths, and again after relief", () => {
+Deno.test("MemoryWarning names the remedies above four fifths, when full, and again after relief", () => {
   const warning = new MemoryWarning();
-  const texts = [80, 81, 99, 75, 85, 60, 82].map((bytes) => warning.check(bytes, 100));
-  assert.deepEqual(texts.map((text) => text?.match(/\d+/)?.[0]), [
-    undefined,
-    "81",
-    undefined,
-    undefined,
-    undefined,
-    undefined,
-    "82",
-  ]);
-  assert.match(texts[1]!, REMEDIES);
-  assert.doesNotMatch(texts[1]!, /TTL/);
+  const texts = [80, 81, 98, 75, 85, 100, 104, 85, 60, 82]
+    .map((bytes) => warning.check(bytes, 100)).filter((text) => text !== null);
+  assert.deepEqual(texts.map((text) => text.match(/\d+/)![0]), ["81", "100", "82"]);
+  assert.deepEqual(texts.map((text) => text.includes("once it is full")), [true, false, true]);
+  assert.match(texts[0], REMEDIES);
+  assert.doesNotMatch(texts[0], /TTL/);
 });
