@@ -9,7 +9,7 @@ type Texts = readonly [cause: string, remedy: string];
 
 const DIFFERED = "differed in # otherwise equal requests";
 const LIMITS = "send smaller requests; see the limits in docs/reference/proxy.md";
-const CHECK_STORE = "expected while the server loads its data; otherwise " +
+const CHECK_STORE = "expected while the server loads or a model changes; otherwise " +
   "check maxmemory and disk space and the server log; a cluster needs --cluster-forward yes";
 
 // deno-fmt-ignore

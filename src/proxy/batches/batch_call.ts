@@ -40,6 +40,8 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
       request: request.upstream,
       model: request.model,
       keys: slots.missing().filter((slot) => slots.maySend(slot)).map(({ key }) => key),
+      alongKeys: batch.samples?.along
+        .filter(({ output, isSent }) => output !== null && !isSent).map(({ key }) => key),
       replaces: this.replaces,
       skipsBusyKeys: mode === "missing" && !batch.outcome.hasCalled,
       needsLease: false,

@@ -2,8 +2,8 @@
 // but returns those that the batch has to discard.
 //
 // Blocking checks and outputs in doubt count as missing, so they share the batch's call with its new
-// inputs. So does an audit, and at least the oldest cached input, whose comparison keeps the batch from
-// mixing two models. Only a batch that needs no call has its audit in the background.
+// inputs. That call takes an audit along, and at least the oldest cached input, whose comparison keeps
+// the batch from mixing two models. A batch without a call has its audit in the background.
 import { shortLived } from "../../runtime/short_lived.ts";
 import { embeds } from "../apis/api.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
@@ -47,8 +47,8 @@ export class BatchSamples {
   checks: Checks | null = null;
   /** Whether the last choice has discarded outputs only to get their lease. */
   isOnlyCheck: boolean = false;
-  /** Whether the batch's call has cached inputs that it could have done without. */
-  hasTakenAlong: boolean = false;
+  /** The cached inputs that the batch's call takes along. They cause no call by themselves. */
+  along: readonly Slot[] = [];
   readonly gate: CheckGate;
   #named: string = "";
   /** The samples that await the answer of the batch's own call. */
@@ -126,13 +126,14 @@ export class BatchSamples {
     return this.#chooseOld(sinceMs, new Set(discarded));
   }
 
-  /** Adds the audit's inputs to those of a batch that calls the model anyway. */
+  /** Chooses the audit's inputs if the batch calls the model anyway. Returns `unfit`. */
   #takeAlong(unfit: Slot[]): Slot[] {
     const { slots, outcome, parts: { audits, retention }, request } = this;
+    this.along = [];
     if (unfit.length === 0 && slots.every(({ output }) => output !== null)) return unfit;
     const { model, directives, revalidateMs } = request;
     const isOff = audits.share === 0 || revalidateMs === 0 || directives.onlyIfCached;
-    if (isOff || outcome.hasCalled || this.hasTakenAlong) return unfit;
+    if (isOff || outcome.hasCalled) return unfit;
     const discarded = new Set(unfit);
     const untilMs = retention.hasChosenAge(model, directives) ? this.#freshSinceMs : Infinity;
     const cached = [...slots.keys()]
@@ -143,8 +144,8 @@ export class BatchSamples {
     if (!(hasSamples ? this.checks! : this.#checksFor(slots[oldest])).takesAlong) return unfit;
     const drawn = this.#draw(cached.filter((index) => namedBy(slots[index]) === this.#named));
     const along = new Set(hasSamples ? drawn : [oldest, ...drawn]);
-    this.hasTakenAlong = along.size > 0;
-    return [...unfit, ...[...along].map((index) => this.#take(this.#outputAt(index), "audit"))];
+    this.along = [...along].map((index) => this.#take(this.#outputAt(index), "audit"));
+    return unfit;
   }
 
   /** Takes a sample of each width, before a mixed batch is computed again. */
@@ -176,7 +177,9 @@ export class BatchSamples {
       const isWanted = (): boolean =>
         embeds(api) ? !client.hasLeft : parts.sweep.nowMs() < endsAtMs;
       if (samples.some(needsGate)) this.#heldWorth = null;
-      if (this.hasTakenAlong && isQuotaLow(headers)) parts.audits.pause("audits", version.scope.id);
+      if (this.along.length > 0 && isQuotaLow(headers)) {
+        parts.audits.pause("audits", version.scope.id);
+      }
       const findings = await checks.compare({
         samples,
         answers: samples.map(({ index }) => readingOf(request, outputs.get(slots[index])!)),

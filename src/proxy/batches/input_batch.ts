@@ -141,7 +141,7 @@ export class InputBatch implements Batch {
       slots.discard(slots.distinct);
     }
     if (!outcome.hasCalled && slots.missing().length === slots.distinct.length) {
-      if (!this.samples?.hasTakenAlong) outcome.cause = directives.refreshes ? "request" : "miss";
+      outcome.cause = directives.refreshes ? "request" : "miss";
       // An answer to some inputs that cannot be split is useless, and would cost a second call.
       const isUnsplit = this.#mode === "missing" && parts.unsplitEndpoints.has(this.#endpoint);
       const isOwnRequest = unfit.length > 0 && !embeds(api);

@@ -149,6 +149,7 @@ export class Call implements AnswerSink, Swept {
       if (busy.at(-1) === key) break;
     }
     if (busy.length > 0) await this.#claim(busy, "shared");
+    if (plan.alongKeys && keys.length > 0) await this.#claim(plan.alongKeys, "shared");
     if (this.state === "ended") return this.#release();
     if (keys.length === 0) return this.#end("found");
     if (plan.needsLease && this.#leases.length === 0) return this.#end("storeFailed");

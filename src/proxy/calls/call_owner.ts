@@ -60,6 +60,8 @@ export interface CallPlan {
   readonly model: string;
   /** The keys that lack a usable value. */
   readonly keys: readonly string[];
+  /** Keys with values, which are computed again only if the model gets another key anyway. */
+  readonly alongKeys?: readonly string[] | undefined;
   /** Whether to ignore stored values, and to keep running calls from storing theirs. */
   readonly replaces: boolean;
   /** Whether to leave out the keys that other calls have, if any remain. */

@@ -10,6 +10,7 @@ export function isOutage(status: number): boolean {
 export function withStaleHint({ kind, message }: Pick<ProxyError, "kind" | "message">): ProxyError {
   return new ProxyError(
     kind,
-    `${message}; the cached answer has no lease, and --proxy-stale-if-error does not cover it`,
+    `${message}; the cached answer has no lease, because the model has not confirmed it lately: ` +
+      "to serve it anyway, set or raise --proxy-stale-if-error",
   );
 }

@@ -143,8 +143,8 @@ Deno.test("a request's key is its content", async (t) => {
     async "the rows of a bare list are shared"() {
       model.behave = (call) => sendJson(call, call.json.texts.map((text: string) => text.length));
       await proxy.post("/rows", { texts: ["a", "bb"] });
-      assert.equal((await proxy.post("/rows", { texts: ["ccc", "a"] })).text, "[3,1]");
-      assert.deepEqual(model.calls[1].json.texts, ["ccc"]);
+      assert.equal((await proxy.post("/rows", { texts: ["ccc", "a", "bb"] })).text, "[3,1,2]");
+      assert.deepEqual(model.calls[1].json.texts, ["ccc", "a"]);
     },
   });
 });

@@ -82,7 +82,7 @@ const REMEDIES: readonly Remedy[] = [
   ["url", "max-age", showing(PICTURE_URL), showing(PICTURE_URL, { "cache-control": "max-age=60" })],
   ["request", "remove no-cache", controlled("no-cache"), PLAIN],
   ["request", "and no-store", controlled("no-store"), PLAIN],
-  ["request", "raise its max-age",
+  ["request", "raise max-age",
     { ...controlled("max-age=1"), pauseDays: 0.5 }, controlled("max-age=86400")],
   ["path", "Other model servers", ROWS, rowRule("rows=data")],
   ["path /classify", "--proxy-cache-path '/classify'",

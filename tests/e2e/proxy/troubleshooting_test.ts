@@ -1,7 +1,7 @@
 // suite: long
 // The manual quotes the messages that users really get.
 import assert from "node:assert/strict";
-import { unjoinable } from "../../../src/proxy/batches/foreign_answer.ts";
+import { withStaleHint } from "../../../src/proxy/revalidation/stale_if_error.ts";
 import { explanationOf, REASON_KINDS } from "../../../src/telemetry/proxy_reasons.ts";
 import { outputPattern, readPage } from "../../support/manual.ts";
 import { until } from "../../support/polling.ts";
@@ -55,7 +55,9 @@ Deno.test("the proxy's reference quotes its errors", async () => {
   assertQuoted(section("Errors", "docs/reference/proxy.md"), [
     ...answers.map(({ status, text }) => `${status} ${text}`),
     foreignHost.slice("HTTP/1.1 ".length).replaceAll("\r\n", " "),
-    `502 ${unjoinable("").message}`,
+    `502 ${withStaleHint({ kind: "upstreamFailed", message: "" }).message}`,
+    // no_harm_test.ts causes this error.
+    "502 the model server got this batch in parts",
     // No client on loopback gets this error. proxy_service_test.ts covers it.
     "403 the client is on another machine",
   ]);

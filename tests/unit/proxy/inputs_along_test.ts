@@ -30,6 +30,13 @@ for (const kind of [VECTORS, ROWS]) {
     assert.deepEqual([reply.cache, t.calls], ["partial", [[ALL[0], "new"]]]);
   });
 
+  Deno.test(`equal batches of ${kind.name} with a new input share one call`, async () => {
+    using t = await Traffic.warm(kind, ALL);
+    await t.pause(1);
+    await Promise.all([0, 0, 0, 1, 2].map((at) => t.ask([ALL[at], ALL[9], "new"])));
+    assert.deepEqual(t.calls, [[ALL[0], "new"]]);
+  });
+
   Deno.test(`batches of ${kind.name} with new inputs make one call each, whatever is audited`, async () => {
     using t = await Traffic.warm(kind, ALL);
     await t.pause(61);
