@@ -2,9 +2,13 @@
 import { KEY_BYTES_BOUND } from "../../limits.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import type { Cells } from "./cells.ts";
+import type { ColumnType } from "./column.ts";
+import { haveCommonType } from "./common_type.ts";
+import { KeyParts } from "./key_parts.ts";
 import type { KeyTemplate } from "./key_template.ts";
 import { LatestRows } from "./latest_rows.ts";
 import type { Slice, Table } from "./table.ts";
+import type { TableOptions } from "./table_options.ts";
 import { ValueSet } from "./value_set.ts";
 
 const SLICE_BYTES = 262_144;
@@ -18,17 +22,22 @@ export interface TableKeys {
   readonly tieCount: number;
 }
 
-/** Reads the keys. Throws for a null, a float or a long key, and without `latest` for a repeated one. */
+/**
+ * Reads the keys. Throws for a null, a float or a long key, and for one that two entities share.
+ * Also throws for a repeated key, unless `--latest` can choose one of its rows.
+ */
 export function checkKeys(
   table: Table,
   template: KeyTemplate,
-  latest: string | undefined,
+  { latest, force, verify }: Pick<TableOptions, "latest" | "force" | "verify">,
   line: ProgressLine,
 ): TableKeys {
   for (const column of template.columns) checkKeyType(table, column);
+  if (latest !== undefined) table.checkTypes(latest);
   const rows = latest === undefined ? null : new LatestRows(latest, table.typesOf(latest));
   const names = latest === undefined ? template.columns : [...template.columns, latest];
   const all = new ValueSet();
+  const parts = new KeyParts(template.columns.length);
   for (const slice of table.slices(names, SLICE_BYTES, Infinity)) {
     for (const [i, column] of template.columns.entries()) {
       checkNulls(slice, column, slice.columns[i]);
@@ -40,21 +49,45 @@ export function checkKeys(
       }
       const countBefore = all.size;
       const key = all.add(keys, row);
-      if (rows !== null) rows.add(key, slice.rowInTable + row, slice.columns.at(-1)!, row);
-      else if (all.size === countBefore) throw keyError(keys, slice, row, REPEATED);
+      if (all.size > countBefore) parts.add(key, slice.columns, row);
+      else if (!parts.matches(key, slice.columns, row)) throw keyError(keys, slice, row, AMBIGUOUS);
+      else if (rows === null) throw keyError(keys, slice, row, REPEATED);
+      rows?.add(key, slice.rowInTable + row, slice.columns.at(-1)!, row);
     }
     line.show(`checking the keys: ${Math.floor(100 * slice.rowInTable / table.rowCount)} %`);
   }
+  if (rows !== null && !force && !verify) checkTies(table, rows, all);
   const keptRows = rows?.keptRows(table.rowCount) ?? null;
   return { all, keptRows, tieCount: rows?.tieCount ?? 0 };
 }
 
 const REPEATED = "is repeated: add a column to --key, " +
   "or keep each key's row with the greatest value with --latest COLUMN";
+const AMBIGUOUS = "is also the key of an earlier row with other values in its columns: " +
+  "separate the columns in --key with a character that their values lack";
+
+/** The order of a folder's files says nothing about their age. */
+function checkTies(table: Table, rows: LatestRows, keys: ValueSet): void {
+  for (const { key, firstRow, lastRow } of rows.ties()) {
+    const first = table.pathOf(firstRow);
+    const last = table.pathOf(lastRow);
+    if (first === last) continue;
+    throw new Error(
+      `the key ${
+        shown(new TextDecoder().decode(keys.bytesOf(key)))
+      } has its latest value both in ` +
+        `${first} and in ${last}: remove the outdated file, or pass --force to keep the latter's row`,
+    );
+  }
+}
 
 function checkKeyType(table: Table, column: string): void {
   const type = table.typesOf(column).find(({ kind }) => /float|vector|unsupported/.test(kind));
-  if (type === undefined) return;
+  if (type === undefined) {
+    // Decimals of different scales would give one entity several keys.
+    const scaleOf = ({ name, digits }: ColumnType): number => name === "decimal" ? digits! : 0;
+    return table.checkTypes(column, (a, b) => haveCommonType(a, b) && scaleOf(a) === scaleOf(b));
+  }
   const hint = type.kind === "float" ? " (pandas turns integers with nulls into floats)" : "";
   throw new Error(
     `the key's column ${JSON.stringify(column)} has the type ${type.name}${hint}: ` +
@@ -70,8 +103,11 @@ function checkNulls(slice: Slice, column: string, cells: Cells): void {
 }
 
 function keyError(keys: Cells, slice: Slice, row: number, problem: string): Error {
-  const key = JSON.stringify(keys.textOf(row).slice(0, SHOWN_KEY_LENGTH_MAX));
-  return new Error(`the key ${key} in ${place(slice, row)} ${problem}`);
+  return new Error(`the key ${shown(keys.textOf(row))} in ${place(slice, row)} ${problem}`);
+}
+
+function shown(key: string): string {
+  return JSON.stringify(key.slice(0, SHOWN_KEY_LENGTH_MAX));
 }
 
 function place({ path, rowInFile }: Slice, row: number): string {

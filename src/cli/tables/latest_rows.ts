@@ -19,15 +19,22 @@ const COMPARISONS: Partial<Record<ColumnType["kind"], Comparison>> = {
   text: compareBytes,
 };
 
+/** A key's number, and the first and the last of the rows that have its greatest value. */
+export interface Tie {
+  readonly key: number;
+  readonly firstRow: number;
+  readonly lastRow: number;
+}
+
 /** A null is less than any value. Of rows with equal values, the last one is kept. */
 export class LatestRows {
   readonly #compare: Comparison;
   readonly #values = new ValueSet();
   #keyCount = 0;
-  /** By the key's number: its row in the table, its value, and 1 if another row has that value. */
-  #rows = new Float64Array(KEYS_START);
+  /** By the key's number: its greatest value, and the first and the last row that have it. */
+  #lastRows = new Float64Array(KEYS_START);
   #greatest = new Int32Array(KEYS_START);
-  #ties = new Uint8Array(KEYS_START);
+  #firstRows = new Float64Array(KEYS_START);
 
   /** Throws if the column's types have no common order. */
   constructor(column: string, types: readonly ColumnType[]) {
@@ -41,7 +48,15 @@ export class LatestRows {
 
   /** The number of keys that have their greatest value in several rows. */
   get tieCount(): number {
-    return this.#ties.reduce((sum, tie) => sum + tie, 0);
+    return this.ties().reduce((count) => count + 1, 0);
+  }
+
+  *ties(): Generator<Tie> {
+    for (let key = 0; key < this.#keyCount; key++) {
+      const firstRow = this.#firstRows[key];
+      const lastRow = this.#lastRows[key];
+      if (firstRow !== lastRow) yield { key, firstRow, lastRow };
+    }
   }
 
   /** Considers a row of the key with the number `key`. Keys are numbered as they appear. */
@@ -50,23 +65,24 @@ export class LatestRows {
     if (isNew) this.#addKey();
     const order = isNew ? 1 : this.#orderOf(values, index, this.#greatest[key]);
     if (order < 0) return;
-    this.#rows[key] = row;
-    this.#ties[key] = Number(order === 0);
+    this.#lastRows[key] = row;
+    if (order === 0) return;
+    this.#firstRows[key] = row;
     this.#greatest[key] = values.isNull(index) ? ABSENT : this.#values.add(values, index);
   }
 
   /** Returns a byte for each row of the table, which is 1 if the row is kept. */
   keptRows(rowCount: number): Uint8Array {
     const kept = new Uint8Array(rowCount);
-    for (const row of this.#rows.subarray(0, this.#keyCount)) kept[row] = 1;
+    for (const row of this.#lastRows.subarray(0, this.#keyCount)) kept[row] = 1;
     return kept;
   }
 
   #addKey(): void {
-    if (this.#keyCount === this.#rows.length) {
-      this.#rows = grown(this.#rows);
+    if (this.#keyCount === this.#lastRows.length) {
+      this.#lastRows = grown(this.#lastRows);
       this.#greatest = grown(this.#greatest);
-      this.#ties = grown(this.#ties);
+      this.#firstRows = grown(this.#firstRows);
     }
     this.#keyCount++;
   }

@@ -1,6 +1,7 @@
 // The columns that a table's `column=value` folders stand for.
 //
-// A folder's name has no type, so a column has the first type that all of its values fit.
+// A folder's name has no type, so a column has the type in the files' metadata. Without one, it has
+// the first type that all of its values fit. In a key, no guess may change the folder's text.
 import { unescape } from "node:querystring";
 import {
   BOOLEAN,
@@ -11,46 +12,68 @@ import {
   INTEGER,
   STRING,
   TIMESTAMP,
+  unsupported,
 } from "./column.ts";
-import { integerCells } from "./exact_numbers.ts";
-import type { Partition } from "./table_folder.ts";
+import { partitionCell } from "./partition_values.ts";
+import { type Partition, SNOWFLAKE_NULL } from "./table_folder.ts";
 
-const NULL_NAME = "__HIVE_DEFAULT_PARTITION__";
-const DAY = /^\d{4}-\d\d-\d\d$/;
-const TIME = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?$/;
+/** A file of a table, with what its footer says. */
+export interface PartitionedFile {
+  readonly partition: Partition;
+  /** The name and the version of the program that wrote it. */
+  readonly writer: string;
+  readonly declaredTypes: ReadonlyMap<string, ColumnType>;
+}
 
-/** Each type, with a function that returns a value's cell, or null if it has another type. */
-const PARSERS: readonly (readonly [ColumnType, (text: string) => string | null])[] = [
-  [INTEGER, (text) => /^(?:0|-?[1-9]\d*)$/.test(text) ? text : null],
-  [BOOLEAN, (text) => /^(?:true|false)$/.test(text) ? String(Number(text === "true")) : null],
-  [DATE, (text) => DAY.test(text) ? secondsOf(`${text} 00:00:00`) : null],
-  [TIMESTAMP, secondsOf],
-  [STRING, (text) => text],
-];
+const HIVE_NULL = "__HIVE_DEFAULT_PARTITION__";
+const GUESSED_TYPES: readonly ColumnType[] = [INTEGER, BOOLEAN, DATE, TIMESTAMP, STRING];
+const GUESSED_KEY_TYPES: readonly ColumnType[] = [INTEGER, STRING];
 
-/** Returns the columns of each partition. */
-export function partitionColumns(partitions: readonly Partition[]): Column[][] {
-  const columns: Column[][] = partitions.map(() => []);
-  for (const name of new Set(partitions.flatMap((partition) => [...partition.keys()]))) {
-    const texts = partitions.map((partition) => {
-      const escaped = partition.get(name) ?? NULL_NAME;
-      return escaped === NULL_NAME ? null : unescape(escaped);
-    });
-    const [type, parse] = PARSERS.find(([, parse]) =>
-      texts.every((text) => text === null || parse(text) !== null)
-    )!;
+/** Returns the partition columns of each file. */
+export function partitionColumns(
+  files: readonly PartitionedFile[],
+  keyColumns: readonly string[],
+): Column[][] {
+  const columns: Column[][] = files.map(() => []);
+  for (const escaped of new Set(files.flatMap(({ partition }) => [...partition.keys()]))) {
+    const name = unescape(escaped);
+    const declared = files.map(({ declaredTypes }) => declaredTypes.get(name));
+    const texts = textsOf(files, escaped);
+    const fallback = declared.find((type, i) => type !== undefined && texts[i] !== null) ??
+      guessedType(texts, keyColumns.includes(name) ? GUESSED_KEY_TYPES : GUESSED_TYPES);
     for (const [i, text] of texts.entries()) {
-      columns[i].push(constantColumn(unescape(name), type, text === null ? null : parse(text)));
+      columns[i].push(columnOf(name, declared[i] ?? fallback, text));
     }
   }
   return columns;
 }
 
-function secondsOf(text: string): string | null {
-  const [, day, time, fraction = "", zone = "Z"] = TIME.exec(text) ?? [];
-  const offset = zone.length === "+00".length ? `${zone}:00` : zone;
-  const ms = Date.parse(`${day}T${time}${offset}`);
-  if (Number.isNaN(ms)) return null;
-  const nanoseconds = BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, "0"));
-  return integerCells([nanoseconds], { digits: 9, isTrimmed: true }).textOf(0);
+/** Returns each file's value. Where a null has Hive's name, the other writers' names are strings. */
+function textsOf(files: readonly PartitionedFile[], escapedName: string): (string | null)[] {
+  const hasHiveNull = files.some(({ partition }) => partition.get(escapedName) === HIVE_NULL);
+  return files.map(({ partition, writer, declaredTypes }) => {
+    const text = partition.get(escapedName) ?? HIVE_NULL;
+    if (text === HIVE_NULL) return null;
+    const isOtherNull = text === (writer.startsWith("DuckDB") ? "NULL" : SNOWFLAKE_NULL) &&
+      !hasHiveNull && !declaredTypes.has(unescape(escapedName));
+    return isOtherNull ? null : unescape(text);
+  });
+}
+
+function guessedType(texts: readonly (string | null)[], types: readonly ColumnType[]): ColumnType {
+  const fits = (text: string, type: ColumnType): boolean =>
+    // Strings such as "True" and "TRUE" would become one value.
+    (type !== BOOLEAN || text === text.toLowerCase()) && partitionCell(text, type) !== null;
+  const distinct = [...new Set(texts)].filter((text) => text !== null);
+  return types.find((type) => distinct.every((text) => fits(text, type)))!;
+}
+
+/** A value that contradicts its type is an error only if the column is loaded. */
+function columnOf(name: string, type: ColumnType, text: string | null): Column {
+  if (text === null) return constantColumn(name, type, null);
+  const cell = partitionCell(text, type);
+  if (cell !== null) return constantColumn(name, type, cell);
+  const contradiction = `${type.name} in the metadata, but ${JSON.stringify(text)} in a folder`;
+  const refused = type.kind === "unsupported" ? type : unsupported(contradiction);
+  return constantColumn(name, refused, partitionCell(text, STRING));
 }

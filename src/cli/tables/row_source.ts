@@ -30,7 +30,7 @@ export class RowSource {
     if (options.key === undefined) throw missingKeyError(table);
     this.template = options.key;
     this.fields = fieldsOf(table, options.key, options.columns);
-    this.keys = checkKeys(table, options.key, options.latest, line);
+    this.keys = checkKeys(table, options.key, options, line);
     this.nullCounts = this.fields.map(() => 0);
     this.#rate = options.rate ?? Infinity;
   }
@@ -75,11 +75,14 @@ function fieldsOf(table: Table, key: KeyTemplate, selected?: readonly string[]):
   const refused = fields.filter((name) =>
     table.typesOf(name).some(({ kind }) => kind === "unsupported")
   ).map((name) => `${JSON.stringify(name)} (${table.typeNameOf(name)})`);
-  if (refused.length === 0) return [...new Set(fields)];
-  throw new Error(
-    `${path} has columns of unsupported types: ${refused.join(", ")}. ` +
-      "Convert them, or select the others with --columns",
-  );
+  if (refused.length > 0) {
+    throw new Error(
+      `${path} has columns of unsupported types: ${refused.join(", ")}. ` +
+        "Convert them, or select the others with --columns",
+    );
+  }
+  for (const name of fields) table.checkTypes(name);
+  return [...new Set(fields)];
 }
 
 function missingKeyError(table: Table): ToolFailure {

@@ -1,9 +1,17 @@
 // Finds the Parquet files of a table, in a folder as Spark, pandas, Polars and DuckDB write it.
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { latin1 } from "../../bytes/latin1.ts";
+import {
+  refuseTableFormat,
+  refuseUnfinished,
+  STAGING_NAME,
+  tableFormatOf,
+} from "./folder_traces.ts";
 
 export const PARQUET_MAGIC = "PAR1";
+/** Snowflake's name for the folder of the rows whose partition is null. */
+export const SNOWFLAKE_NULL = "_NULL_";
 
 /** The names and the escaped values of the `column=value` folders above a file. */
 export type Partition = ReadonlyMap<string, string>;
@@ -15,9 +23,10 @@ export interface TablePart {
 
 const PARTITION_FOLDER = /^([^=]+)=(.*)$/s;
 const PARQUET_NAME = /\.(?:parquet|parq|pq)$/i;
-/** Markers, checksums and summaries, such as `_SUCCESS`, `.part-0.crc` and `_metadata`. */
-const MARKER_NAME = /^[._]|_\$folder\$$/;
-const STAGING_NAME = /^(?:_temporary|\.spark-staging.*|\.hive-staging.*)$/;
+/** Spark and pyarrow leave these out, while DuckDB and Polars read them. */
+const HIDDEN_NAME = /^[._]/;
+/** Summaries, which are Parquet without rows, and the files that macOS and Hadoop add to others. */
+const MARKER_NAME = /^_(?:common_)?metadata$|^\._|_\$folder\$$/;
 /** This ends a circle of symbolic links. */
 const DEPTH_MAX = 32;
 
@@ -26,22 +35,24 @@ export function holdsParquet(path: string): boolean {
   if (!Deno.statSync(path).isDirectory) return isParquetFile(path);
   return tableFormatOf(path) !== null ||
     namesIn(path).some((name) =>
-      PARTITION_FOLDER.test(name) || STAGING_NAME.test(name) || isParquetFile(join(path, name))
+      PARTITION_FOLDER.test(name) || name === SNOWFLAKE_NULL || STAGING_NAME.test(name) ||
+      isParquetFile(join(path, name))
     );
 }
 
 /**
- * Returns the file at `path`, or the files below it in the order of their names. `onOther` gets each
- * file of another format. Throws if the folder's files may not be exactly its table's rows.
+ * Returns the file at `path`, or the files below it in the order of their names. `warn` gets a
+ * message about each file or folder that is left out. Throws if the folder's files may not be
+ * exactly its table's rows.
  */
-export function findTableParts(path: string, onOther: (path: string) => void): TablePart[] {
+export function findTableParts(path: string, warn: (message: string) => void): TablePart[] {
   const { isDirectory, isFile } = Deno.statSync(path);
   if (isFile) return [{ path, partition: new Map() }];
   if (!isDirectory) throw new Error("it is not a regular file, and Parquet is read from its end");
   for (let inner = resolve(path); /=|^data$/.test(basename(inner)); inner = dirname(inner)) {
     refuseTableFormat(dirname(inner));
   }
-  const parts = [...partsIn(path, new Map(), 0, onOther)];
+  const parts = [...partsIn(path, new Map(), 0, warn)];
   if (parts.length === 0) throw new Error("it has no Parquet files");
   return parts;
 }
@@ -50,62 +61,60 @@ function* partsIn(
   folder: string,
   partition: Partition,
   depth: number,
-  onOther: (path: string) => void,
+  warn: (message: string) => void,
 ): Generator<TablePart> {
   if (depth > DEPTH_MAX) throw new Error(`${folder} is nested too deeply`);
   refuseTableFormat(folder);
-  const names = namesIn(folder);
-  const unfinished = names.find((name) => marksUnfinishedJob(folder, name));
-  if (unfinished !== undefined) {
-    throw new Error(`${join(folder, unfinished)} shows that a job has not finished writing it`);
-  }
+  const names = namesIn(folder).filter((name) => !MARKER_NAME.test(name));
+  refuseUnfinished(folder, names, mayBeParquet);
   for (const name of names) {
     const path = join(folder, name);
     const [, column, value] = PARTITION_FOLDER.exec(name) ?? [];
-    const isMarker = MARKER_NAME.test(name);
-    if (isMarker && (column === undefined || name.startsWith("."))) continue;
-    if (Deno.statSync(path).isDirectory) {
-      const inner = column === undefined ? partition : new Map(partition).set(column, value);
-      yield* partsIn(path, inner, depth + 1, onOther);
-    } else if (isMarker) continue;
-    else if (isParquetFile(path)) yield { path, partition };
-    else onOther(path);
+    const isHidden = HIDDEN_NAME.test(name);
+    // An editor's lock is a hidden link to nothing.
+    const entry = statSync(path, { throwIfNoEntry: !isHidden });
+    if (entry === undefined) continue;
+    if (!entry.isDirectory()) {
+      if (!isParquetFile(path)) {
+        if (!isHidden) warn(`${path} is not Parquet, and is left out`);
+      } else if (isHidden) throw hiddenPartError(path);
+      else yield { path, partition };
+    } else if (name.startsWith(".")) warn(`${path} is hidden, and is left out`);
+    else if (column !== undefined) {
+      yield* partsIn(path, new Map(partition).set(column, value), depth + 1, warn);
+    } else if (!isHidden || name === SNOWFLAKE_NULL) {
+      yield* partsIn(path, partition, depth + 1, warn);
+    } else {for (const part of partsIn(path, partition, depth + 1, () => {})) {
+        throw hiddenPartError(part.path);
+      }}
   }
 }
 
-/** Databricks pairs two markers for each job. */
-function marksUnfinishedJob(folder: string, name: string): boolean {
-  if (STAGING_NAME.test(name)) return true;
-  const committed = name.replace(/^_started_/, "_committed_");
-  return committed !== name && !existsSync(join(folder, committed));
-}
-
-function refuseTableFormat(folder: string): void {
-  const format = tableFormatOf(folder);
-  if (format === null) return;
-  throw new Error(
-    `${folder} is ${format} table, whose files also hold deleted and older rows: ` +
-      "read the table with its own library, and write its rows to Parquet",
+function hiddenPartError(path: string): Error {
+  return new Error(
+    `${path} is Parquet under a hidden name, so it may be unfinished or no part of the table: ` +
+      "move it out of the folder, or remove the leading . or _",
   );
-}
-
-function tableFormatOf(folder: string): string | null {
-  if (existsSync(join(folder, "_delta_log"))) return "a Delta";
-  if (existsSync(join(folder, ".hoodie"))) return "a Hudi";
-  const metadata = join(folder, "metadata");
-  const isIceberg = existsSync(`${metadata}/`) &&
-    namesIn(metadata).some((name) => name.includes(".metadata.json"));
-  return isIceberg ? "an Iceberg" : null;
 }
 
 /** Hive and Trino give their files no extension. */
 function isParquetFile(path: string): boolean {
   if (!Deno.statSync(path).isFile) return false;
-  if (PARQUET_NAME.test(path)) return true;
+  return PARQUET_NAME.test(path) || startOf(path) === PARQUET_MAGIC;
+}
+
+/** A copy starts as an empty file, or as one of zeros. */
+function mayBeParquet(path: string): boolean {
+  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
+  return isFile && [PARQUET_MAGIC, "\0\0\0\0"].includes(startOf(path));
+}
+
+/** Returns the first four bytes of a file, padded with zeros. */
+function startOf(path: string): string {
   using file = Deno.openSync(path, { read: true });
   const start = new Uint8Array(PARQUET_MAGIC.length);
   file.readSync(start);
-  return latin1(start) === PARQUET_MAGIC;
+  return latin1(start);
 }
 
 function namesIn(folder: string): string[] {

@@ -1,5 +1,7 @@
-// Parquet files that are damaged at random, or that change while they are read.
+// Parquet files that are damaged at random, that have a huge page, or that change while they are read.
 import assert from "node:assert/strict";
+import { Cells } from "../../../src/cli/tables/cells.ts";
+import { readParquetFooter } from "../../../src/cli/tables/parquet/parquet_file.ts";
 import { Table } from "../../../src/cli/tables/table.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
 import fc from "../../support/seeded_fast_check.ts";
@@ -46,6 +48,19 @@ Deno.test("a damaged file gives whole rows, or an error that names it", () => {
     }),
     { numRuns: 1000 },
   );
+});
+
+Deno.test("a page of any size is decoded in small steps", () => {
+  using folder = new DataDirectory();
+  const x = Array.from({ length: 1_200_000 }, (_, i) => i % 16 === 0 ? null : i);
+  const options = { rowGroupSize: x.length, pageSize: 2 ** 30 };
+  using file = Deno.openSync(writeParquet(folder, "t.parquet", { x }, options));
+  const read = new Cells("FP64");
+  for (const { cells, indexes } of readParquetFooter(file).columns[0].pages(file)) {
+    assert.ok(indexes!.length <= 32_768);
+    read.addSelected(cells, indexes!, 0, indexes!.length);
+  }
+  assert.ok(x.every((value, i) => Object.is(read.floatOf(i), value ?? NaN)));
 });
 
 Deno.test("a file that is rewritten after its keys were checked is not read", () => {

@@ -54,6 +54,9 @@ COLUMNS = {
     "ms": column(pyarrow.timestamp("ms"), 0, -1, 1799107200120, 253402300799999),
     "us": column(pyarrow.timestamp("us", "Asia/Tokyo"), 1799107200000001, -1500000, 10_000_000),
     "ns": column(pyarrow.timestamp("ns"), 1799107200123456789, -1, 1799107200000000000),
+    "gap": column(pyarrow.duration("us"), 90_000_000, -1, 0),
+    "gap_s": column(pyarrow.duration("s"), 90, -(2**40)),
+    "gap_ns": column(pyarrow.duration("ns"), 2**63 - 1, 1_500_000_000),
     "text": column(pyarrow.string(), "", "\ufeffa", "Łódź\r\n", "x" * 5000),
     "category": column(pyarrow.string(), "red", "green").dictionary_encode(),
     "raw": column(pyarrow.binary(), b"\xff\x00\xfe", b""),
@@ -68,7 +71,7 @@ TABLE = pyarrow.table(COLUMNS)
 
 def expected_cells(values):
     kind = values.type
-    if pyarrow.types.is_timestamp(kind):
+    if pyarrow.types.is_timestamp(kind) or pyarrow.types.is_duration(kind):
         ticks = values.cast(pyarrow.int64()).to_pylist()
         digits = UNIT_DIGITS[kind.unit]
         return [None if tick is None else cell_of(decimal.Decimal(tick).scaleb(-digits).normalize()) for tick in ticks]
@@ -143,10 +146,11 @@ def check_damage():
 def check_refusals():
     CLIENT.flushall()
     frame = pandas.DataFrame({"id": [1], "n": [2], "ints": [[1]], "record": [{"a": 0.5}], "grid": [[[0.5]]]})
-    frame = frame.assign(points=[[{"a": 0.5}]], clock=datetime.time(1), gap=pandas.Timedelta("1s"))
+    frame = frame.assign(points=[[{"a": 0.5}]], clock=datetime.time(1), month=pandas.Period("2026-03"))
     frame.to_parquet("nested")
     error = run_import("nested", code=1)
     assert all(f'"{name}" (' in error for name in frame.columns[2:]) and CLIENT.dbsize() == 0, error
+    assert '"month" (pandas.period)' in error, error
     run_import("nested", "--columns", "n")
     assert CLIENT.hgetall("row:1") == {b"n": b"2"}
     pyarrow.parquet.write_table(pyarrow.table([[1], [2], [3]], ["id", "n", "n"]), "twice")
@@ -164,6 +168,38 @@ def check_pandas():
     assert "0 rows stored" in run_import("empty")
 
 
+def check_writer_types():
+    wide = polars.Series([-(2**127), 2**64 + 1, None], dtype=polars.Int128)
+    unsigned = polars.Series([2**128 - 1, 0, None], dtype=polars.UInt128)
+    frame = polars.DataFrame({"id": [1, 2, 3], "x": 0.5, "wide": wide, "unsigned": unsigned})
+    frame.write_parquet("int128")
+    check("int128", frame.cast({"wide": polars.String, "unsigned": polars.String}).to_arrow())
+    events = pandas.DataFrame({"id": [1, 1, 2], "shop": ["NaN", None, "b"], "spend": [1.0, 2.0, 3.0]})
+    pivot = events.pivot(index="id", columns="shop", values="spend")
+    pivot.attrs["bounds"] = [-math.inf, math.inf]
+    pivot.to_parquet("pivot")
+    check("pivot")
+
+
+def check_typed_partitions():
+    """pandas' metadata has the types that the folders' names lack."""
+    parts = {
+        "day_text": ["2026-03-01", None],
+        "flag_text": ["true", "false"],
+        "null_text": ["_NULL_", "NULL"],
+        "day": [datetime.date(2026, 3, 1), None],
+        "at": pandas.to_datetime(["2026-03-01 01:02:03.5", None]).tz_localize("Asia/Tokyo"),
+        "gap": pandas.to_timedelta(["90.5s", None]),
+        "rate": numpy.float32([0.1, numpy.nan]),
+        "tiny": [decimal.Decimal("0.00000010"), None],
+        "flag": [True, False],
+        "count": pandas.array([-3, None], "Int64"),
+    }
+    frame = pandas.DataFrame({"id": [1, 2], "x": 0.5, **parts})
+    frame.to_parquet("typed", partition_cols=list(parts))
+    check("typed", pyarrow.Table.from_pandas(frame))
+
+
 def check_folders():
     table = TABLE.select(["id", "f32", "i64", "huge", "ms", "text", "vector", "flag", "day"])
     table = table.append_column("shop", column(pyarrow.string(), "a b/c", "é=%20", "NULL"))
@@ -179,6 +215,6 @@ def check_folders():
     check("duckdb")
 
 
-for each in (check_pyarrow, check_damage, check_refusals, check_pandas, check_folders):
+for each in (check_pyarrow, check_damage, check_refusals, check_pandas, check_writer_types, check_typed_partitions, check_folders):
     each()
 print("ok")

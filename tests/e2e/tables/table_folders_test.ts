@@ -1,6 +1,7 @@
 // `mayfly import` of a folder: parts, markers, partitions, and folders whose files are not the rows.
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
+import { findTableParts } from "../../../src/cli/tables/table_folder.ts";
 import {
   hashesOf,
   ids,
@@ -48,7 +49,8 @@ Deno.test("import reads parts and partitions, and passes over markers", async ()
   assert.match(summary, /day +date[^]*zip +string[^]* n +integer/);
   assert.equal(
     summary.split("\n").at(-1),
-    `${folder.path}/README.md is not Parquet, and is left out`,
+    `${folder.path}/.trash is hidden, and is left out` +
+      `${folder.path}/README.md is not Parquet, and is left out`,
   );
 });
 
@@ -89,6 +91,17 @@ Deno.test("import refuses a folder whose files are not its rows", async () => {
     [".hoodie/hoodie.properties", "", /is a Hudi table/],
     ["metadata/v1.metadata.json", "", /is an Iceberg table/],
     ["metadata/v1.metadata.json", "/data", /is an Iceberg table/],
+    ["_spark_metadata/0", "", /is a Spark stream/],
+    ["data/_spark_metadata/0", "/data/day=1", /is a Spark stream/],
+    ["data/day=1/.part-1.parquet.Xa81Qz", "", /Xa81Qz is a temporary file/],
+    ["data/day=1/.part-0.parquet.Xa81Qz", "", /Xa81Qz is a temporary file/],
+    ["data/day=1/part-1.parquet.6eF5b5da", "", /6eF5b5da is a temporary file/],
+    ["data/day=1/000001_0._COPYING_", "", /_COPYING_ is a temporary file/],
+    ["data/day=1/.000001_0.crc", "", /checksum of 000001_0, which is missing/],
+    ["data/day=1/part-1.parquet.md5", "", /checksum of part-1\.parquet, which is missing/],
+    ["data/.~tmp~/part", "", /has not finished/],
+    ["_old/day=1/part-0.parquet", "", /_old.*part-0\.parquet is Parquet under a hidden name/],
+    ["data/.part-1.parquet", "", /is Parquet under a hidden name/],
     ["other/_SUCCESS", "/other", /has no Parquet files/],
   ] as const;
   for (const [marker, inner, message] of cases) {
@@ -97,6 +110,29 @@ Deno.test("import refuses a folder whose files are not its rows", async () => {
     touch(folder, marker);
     assert.match(await imports(1, { port: 1 }, folder.path + inner, ...USER_KEY), message);
   }
+});
+
+Deno.test("findTableParts() tells parts from their copies and from the files that describe them", () => {
+  using folder = new DataDirectory();
+  const names = [
+    "_NULL_/a",
+    "a.parquet",
+    "b.parquet.gzip",
+    "c.parquet.007",
+    "v=1.tmp/d.pq.parquet",
+  ];
+  const parts = names.map((name) => writeParquet(folder, name, { id: [1n] }));
+  const others = [".a.parquet.crc", "._a.parquet", "a.parquet.md5", "all.md5", "x.parquet.json"];
+  for (const name of others) Deno.writeTextFileSync(`${folder.path}/${name}`, "text");
+  Deno.symlinkSync("nothing", `${folder.path}/.#lock`);
+  const find = (): string[] => findTableParts(folder.path, () => {}).map(({ path }) => path);
+  assert.deepEqual(find().sort(), parts);
+  Deno.writeTextFileSync(`${folder.path}/_committed_1`, '{"added":["a.parquet"],"removed":["z"]}');
+  assert.equal(find().length, parts.length);
+  Deno.copyFileSync(parts[1], `${parts[1]}.bak`);
+  assert.throws(find, /a\.parquet\.bak is a temporary file or a copy of a part/);
+  Deno.renameSync(`${parts[1]}.bak`, `${folder.path}/z`);
+  assert.throws(find, /_committed_1 shows that a job has replaced z/);
 });
 
 Deno.test("import names a file that is missing, truncated, encrypted or of another format", async () => {

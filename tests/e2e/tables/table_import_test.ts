@@ -202,6 +202,35 @@ Deno.test("--latest keeps each key's row with the greatest value", async () => {
   );
 });
 
+Deno.test("--latest refuses two entities with one key", async () => {
+  using folder = new DataDirectory();
+  const columns = { a: [...ids(100, 2100), 1n, 12n], b: [...ids(100, 2100), 23n, 3n] };
+  const path = writeParquet(folder, "t.parquet", { ...columns, at: ids(0, 2002) });
+  for (const flags of [[], ["--latest", "at"], ["--latest", "at", "--force"]]) {
+    assert.match(
+      await imports(1, { port: 1 }, path, "--key", "k:{a}{b}", ...flags),
+      /key "k:123" in row 2002 .* an earlier row with other values/,
+    );
+  }
+});
+
+Deno.test("--latest needs --force for a tie between files, unless a later row ends it", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const args = [folder.path, "--key", "user:{id}:{shop}", "--latest", "at"];
+  const write = (run: string, at: bigint[]): string =>
+    writeParquet(folder, run, { id: [1n, 1n], shop: ["x", "x"], at, run: [run, run] });
+  write("a", [4n, 5n]);
+  write("b", [5n, 5n]);
+  assert.match(await imports(1, server, ...args), /"user:1:x" .* in .*\/a and in .*\/b: .*--force/);
+  assert.deepEqual(await hashesOf(server), {});
+  await imports(0, server, ...args, "--force");
+  assert.deepEqual(await hashesOf(server), { "user:1:x": { at: "5", run: "b" } });
+  await imports(0, server, ...args, "--verify");
+  write("c", [6n, 6n]);
+  await imports(0, server, ...args);
+});
+
 Deno.test("--verify names each cell that differs, and writes nothing", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });

@@ -21,7 +21,8 @@ export function writeParquet(
   options: WriteOptions = {},
 ): string {
   const columnData = Object.entries(columns).map(([name, data]) => {
-    const isFloat = Array.isArray(data) && data.some((value) => typeof value === "number");
+    const isFloat = options.schema === undefined && Array.isArray(data) &&
+      data.some((value) => typeof value === "number");
     return { name, data, ...isFloat ? { type: "DOUBLE" as const } : {} };
   });
   const path = join(folder.path, name);

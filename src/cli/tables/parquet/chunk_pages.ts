@@ -1,24 +1,29 @@
-// Decodes a Parquet column chunk, one page at a time.
+// Decodes a Parquet column chunk, in steps of a bounded number of values.
 //
 // hyparquet's own readers would hold a whole row group as JavaScript values, round decimals and
 // times, and ignore the pages' checksums.
-import type { CompressionCodec, DecodedArray, Encoding, SchemaTree } from "hyparquet";
-import { DEFAULT_PARSERS } from "hyparquet/src/convert.js";
-import { readDataPage } from "hyparquet/src/datapage.js";
+import type { Encoding, SchemaTree } from "hyparquet";
 import { getMaxDefinitionLevel, getMaxRepetitionLevel } from "hyparquet/src/schema.js";
 import { Cells, NULL_INDEX } from "../cells.ts";
 import type { Page } from "../column.ts";
-import { readRuns } from "./hybrid_runs.ts";
-import { readerOf, type StoredPage, storedPages } from "./stored_pages.ts";
+import { RunReader } from "./hybrid_runs.ts";
+import { valueReader } from "./page_values.ts";
+import {
+  afterLength,
+  LENGTH_BYTES,
+  type PageRange,
+  type StoredPage,
+  storedPages,
+} from "./stored_pages.ts";
 import type { ValueType } from "./value_types.ts";
 
 /** The values of one column in one row group. */
-export interface Chunk {
-  readonly start: number;
-  readonly codec: CompressionCodec;
+export interface Chunk extends PageRange {
   /** This includes nulls, and each element of a list. */
   readonly valueCount: number;
   readonly rowCount: number;
+  /** This is false if the footer has no statistics. */
+  readonly hasOnlyNulls: boolean;
 }
 
 /** A page with one value per level. A value is null unless its definition level is the highest. */
@@ -27,110 +32,123 @@ export interface LevelPage extends Page {
   readonly repetitionLevels: Int32Array;
 }
 
-const LENGTH_BYTES = 4;
+/** The encoded levels of a page, and the highest level that its column can have. */
+interface Levels {
+  readonly bytes: Uint8Array;
+  readonly max: number;
+}
 
-/** Yields the chunk's data pages. `schemaPath` leads from the schema's root to the column's leaf. */
+/** DuckDB writes pages of 100 MB, which take several times as much once they are decoded. */
+const STEP_VALUES = 32_768;
+/** The levels of a column that can have only level 0. */
+const ZERO_LEVELS = new Int32Array(STEP_VALUES);
+
+/** Yields the chunk's values. `schemaPath` leads from the schema's root to the column's leaf. */
 export function* chunkPages(
   file: Deno.FsFile,
-  { start, codec, valueCount }: Chunk,
+  chunk: Chunk,
   schemaPath: SchemaTree[],
   type: ValueType,
 ): Generator<LevelPage> {
-  const decode = (bytes: Uint8Array, encoding: Encoding, count: number): Cells =>
-    count === 0
-      ? new Cells(type.format)
-      : type.encode(readValues(bytes, encoding, count, schemaPath.at(-1)!));
-  const definitionMax = getMaxDefinitionLevel(schemaPath);
-  const pages = storedPages(file, start, codec);
-  let dictionary = new Cells(type.format);
-  for (let left = valueCount; left > 0;) {
+  const pages = storedPages(file, chunk);
+  let dictionary: Cells | null = null;
+  for (let left = chunk.valueCount; left > 0;) {
     const page = pages.next().value;
     const { header } = page;
     if (header.type === "DICTIONARY_PAGE") {
-      const count = header.dictionary_page_header!.num_values;
-      if (!(count <= 8 * page.body.length)) throw new Error("a dictionary has a wrong length");
-      dictionary = decode(page.body, "PLAIN", count);
-      continue;
+      if (dictionary !== null) throw new Error("a row group has several dictionaries");
+      dictionary = readDictionary(page, schemaPath.at(-1)!, type);
+    } else if (header.type === "DATA_PAGE" || header.type === "DATA_PAGE_V2") {
+      const { num_values: count, encoding } = header.data_page_header ??
+        header.data_page_header_v2!;
+      if (!(count >= 0 && count <= left)) throw new Error("a page has a wrong number of values");
+      left -= count;
+      if (count > 0) yield* steps(page, { count, encoding, dictionary }, schemaPath, type);
     }
-    const details = header.data_page_header ?? header.data_page_header_v2;
-    if (details === undefined) continue;
-    const { num_values: count, encoding } = details;
-    if (!(count >= 0 && count <= left)) throw new Error("a page has a wrong number of values");
-    left -= count;
-    if (count === 0) continue;
-    const levelMaxima = [getMaxRepetitionLevel(schemaPath), definitionMax];
-    const { levels: [repetitionLevels, definitionLevels], rest } = split(page, levelMaxima, count);
-    const storedCount = countOf(definitionLevels, definitionMax);
-    const isIndexed = encoding.endsWith("_DICTIONARY") && storedCount > 0;
-    const cells = isIndexed ? dictionary : decode(rest, encoding, storedCount);
-    const stored = isIndexed ? readIndexes(rest, storedCount, dictionary) : null;
-    const indexes = storedCount === count
-      ? stored
-      : withNulls(stored, definitionLevels, definitionMax);
-    yield { cells, indexes, definitionLevels, repetitionLevels };
+  }
+}
+
+function readDictionary({ header, body }: StoredPage, leaf: SchemaTree, type: ValueType): Cells {
+  const { num_values: count, encoding } = header.dictionary_page_header!;
+  if (!(count >= 0 && count <= 8 * body.length)) throw new Error("a dictionary has a wrong length");
+  if (!/^PLAIN/.test(encoding)) throw new Error("a dictionary has a wrong encoding");
+  if (count === 0) return new Cells(type.format);
+  return type.encode(valueReader(body, "PLAIN", leaf, () => count)(count));
+}
+
+/** How the values of a data page are stored. `count` includes the nulls. */
+interface Layout {
+  readonly count: number;
+  readonly encoding: Encoding;
+  readonly dictionary: Cells | null;
+}
+
+function* steps(
+  page: StoredPage,
+  { count, encoding, dictionary }: Layout,
+  schemaPath: SchemaTree[],
+  type: ValueType,
+): Generator<LevelPage> {
+  const { levels: [repetition, definition], rest } = split(page, schemaPath);
+  const countStored = (): number =>
+    levelSteps(definition, count).reduce((sum, step) => sum + countOf(step, definition.max), 0);
+  const openValues = (): (count: number) => Page => {
+    if (encoding.endsWith("_DICTIONARY")) return indexReader(rest, dictionary);
+    const read = valueReader(rest, encoding, schemaPath.at(-1)!, countStored);
+    return (count) => ({ cells: type.encode(read(count)), indexes: null });
+  };
+  const repetitions = levelSteps(repetition, count);
+  // A page of nulls may lack even the header of its encoding.
+  let readValues: ((count: number) => Page) | undefined;
+  for (const definitionLevels of levelSteps(definition, count)) {
+    const storedCount = countOf(definitionLevels, definition.max);
+    let stored: Page = { cells: new Cells(type.format), indexes: null };
+    if (storedCount > 0) {
+      readValues ??= openValues();
+      stored = readValues(storedCount);
+    }
+    const indexes = storedCount === definitionLevels.length
+      ? stored.indexes
+      : withNulls(stored.indexes, definitionLevels, definition.max);
+    const repetitionLevels: Int32Array = repetitions.next().value;
+    yield { cells: stored.cells, indexes, definitionLevels, repetitionLevels };
   }
 }
 
 /** Returns a data page's repetition and definition levels, and the bytes of its values. */
 function split(
   { header, levels: separate, body }: StoredPage,
-  levelMaxima: readonly number[],
-  count: number,
-): { levels: Int32Array[]; rest: Uint8Array } {
+  schemaPath: SchemaTree[],
+): { levels: Levels[]; rest: Uint8Array } {
   const { data_page_header: first, data_page_header_v2: second } = header;
   const boundary = second?.repetition_levels_byte_length;
   const parts = [separate.subarray(0, boundary), separate.subarray(boundary)];
   const encodings = [first?.repetition_level_encoding, first?.definition_level_encoding];
+  const maxima = [getMaxRepetitionLevel(schemaPath), getMaxDefinitionLevel(schemaPath)];
   let rest = body;
-  const levels = levelMaxima.map((max, i) => {
+  const levels = maxima.map((max, i) => {
     if (first !== undefined && max > 0) {
       if (encodings[i] !== "RLE") throw new Error(`levels in ${encodings[i]} are not supported`);
       parts[i] = afterLength(rest);
       rest = rest.subarray(LENGTH_BYTES + parts[i].length);
     }
-    return readRuns(parts[i], 32 - Math.clz32(max), count);
+    return { bytes: parts[i], max };
   });
   return { levels, rest };
 }
 
-/** Returns the part of `bytes` whose length is at their start. */
-function afterLength(bytes: Uint8Array): Uint8Array {
-  return bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + readerOf(bytes).view.getUint32(0, true));
+function* levelSteps({ bytes, max }: Levels, count: number): Generator<Int32Array> {
+  const runs = new RunReader(bytes, 32 - Math.clz32(max));
+  for (let left = count; left > 0; left -= STEP_VALUES) {
+    const length = Math.min(left, STEP_VALUES);
+    yield max === 0 ? ZERO_LEVELS.subarray(0, length) : runs.read(length, max);
+  }
 }
 
-/** Decodes values of the leaf's physical type. A schema without levels makes hyparquet read none. */
-function readValues(
-  bytes: Uint8Array,
-  encoding: Encoding,
-  count: number,
-  { element, path }: SchemaTree,
-): DecodedArray {
-  if (encoding === "RLE" && element.type === "BOOLEAN") {
-    return readRuns(afterLength(bytes), 1, count);
-  }
-  if (encoding === "RLE") throw new Error(`${element.type} in RLE is not supported`);
-  const header = {
-    num_values: count,
-    encoding,
-    definition_level_encoding: "RLE",
-    repetition_level_encoding: "RLE",
-  } as const;
-  return readDataPage(bytes, header, {
-    pathInSchema: path,
-    type: element.type!,
-    element,
-    schemaPath: [],
-    codec: "UNCOMPRESSED",
-    parsers: DEFAULT_PARSERS,
-  }).dataPage;
-}
-
-function readIndexes(bytes: Uint8Array, count: number, dictionary: Cells): Int32Array {
-  const indexes = readRuns(bytes.subarray(1), bytes[0], count);
-  for (let i = 0; i < count; i++) {
-    if (indexes[i] >>> 0 >= dictionary.count) throw new Error("a page refers to a missing value");
-  }
-  return indexes;
+function indexReader(bytes: Uint8Array, dictionary: Cells | null): (count: number) => Page {
+  if (!dictionary?.count) throw new Error("a page refers to a missing dictionary");
+  const runs = new RunReader(bytes.subarray(1), bytes[0]);
+  return (count) => ({ cells: dictionary, indexes: runs.read(count, dictionary.count - 1) });
 }
 
 function countOf(levels: Int32Array, level: number): number {

@@ -1,49 +1,94 @@
 // Parquet's mix of repeated and bit-packed runs, in which levels and dictionary indexes are stored.
 //
 // hyparquet's decoder trusts the length of a run, so one damaged byte can keep it busy for minutes.
+import type { DataReader } from "hyparquet";
 import { readVarInt } from "hyparquet/src/thrift.js";
 
 /** A packed value is read as a word and the byte after it. */
 const PADDING_BYTES = 5;
 const VALUES_PER_GROUP = 8;
+const TOO_HIGH = "a page has a level or an index that is too high";
 
-/** Returns the first `count` values, of `bitWidth` bits each. Throws if the bytes have fewer. */
-export function readRuns(bytes: Uint8Array, bitWidth: number, count: number): Int32Array {
-  if (!(bitWidth <= 32)) throw new Error("a page has a wrong bit width");
-  const values = new Int32Array(count);
-  if (bitWidth === 0) return values;
-  const padded = new Uint8Array(bytes.length + PADDING_BYTES);
-  padded.set(bytes);
-  const view = new DataView(padded.buffer);
-  const reader = { view, offset: 0 };
-  const mask = -1 >>> 32 - bitWidth | 0;
-  for (let done = 0; done < count;) {
-    const header = readVarInt(reader);
-    const isPacked = (header & 1) === 1;
-    const length = Math.min((header >>> 1) * (isPacked ? VALUES_PER_GROUP : 1), count - done);
-    const start = reader.offset;
-    reader.offset += Math.ceil((isPacked ? length : 1) * bitWidth / 8);
-    if (reader.offset > bytes.length) throw new Error("a page ends too early");
-    if (isPacked) unpack(view, start, bitWidth, mask, values.subarray(done, done + length));
-    else values.fill(view.getInt32(start, true) & mask, done, done + length);
-    done += length;
+/** Reads values of `bitWidth` bits each, in steps of any size. */
+export class RunReader {
+  readonly #reader: DataReader;
+  readonly #end: number;
+  readonly #mask: number;
+  /** The current run: the number of its unread values, and the offset of the next one in bits. */
+  #left = 0;
+  #bitOffset = 0;
+  #isPacked = false;
+
+  constructor(bytes: Uint8Array, readonly bitWidth: number) {
+    if (!(bitWidth <= 32)) throw new Error("a page has a wrong bit width");
+    const padded = new Uint8Array(bytes.length + PADDING_BYTES);
+    padded.set(bytes);
+    this.#reader = { view: new DataView(padded.buffer), offset: 0 };
+    this.#end = bytes.length;
+    this.#mask = 2 ** bitWidth - 1 | 0;
   }
-  return values;
+
+  /** Returns the next `count` values. Throws if the bytes have fewer, or one above `max`. */
+  read(count: number, max: number): Int32Array {
+    const values = new Int32Array(count);
+    for (let done = 0; done < count;) {
+      if (this.#left === 0) this.#startRun();
+      const end = Math.min(done + this.#left, count);
+      const bitCount = (this.#isPacked ? end - done : 1) * this.bitWidth;
+      if (this.#bitOffset + bitCount > 8 * this.#end) throw new Error("a page ends too early");
+      if (this.#isPacked) {
+        this.#unpack(values, done, end);
+        this.#bitOffset += bitCount;
+      } else values.fill(this.#repeatedValue(), done, end);
+      this.#left -= end - done;
+      done = end;
+    }
+    if (max < this.#mask >>> 0) checkRange(values, max);
+    return values;
+  }
+
+  #startRun(): void {
+    const reader = this.#reader;
+    if (reader.offset >= this.#end) throw new Error("a page ends too early");
+    const header = readVarInt(reader);
+    const length = header >>> 1;
+    // No writer stores such a run, but a lost sector reads as zeros.
+    if (length === 0) throw new Error("a page has a run of no values");
+    this.#isPacked = (header & 1) === 1;
+    this.#left = this.#isPacked ? length * VALUES_PER_GROUP : length;
+    this.#bitOffset = 8 * reader.offset;
+    reader.offset += this.#isPacked ? length * this.bitWidth : Math.ceil(this.bitWidth / 8);
+    // Some writers do not pad the last group.
+    if (reader.offset - this.#end >= Math.max(this.bitWidth, 1)) {
+      throw new Error("a page ends too early");
+    }
+  }
+
+  /** The value is padded to whole bytes, with zeros. */
+  #repeatedValue(): number {
+    const word = this.#reader.view.getInt32(this.#bitOffset / 8, true);
+    const value = word & 256 ** Math.ceil(this.bitWidth / 8) - 1;
+    if ((value & ~this.#mask) !== 0) throw new Error(TOO_HIGH);
+    return value;
+  }
+
+  #unpack(into: Int32Array, start: number, end: number): void {
+    const { view } = this.#reader;
+    const width = this.bitWidth;
+    const mask = this.#mask;
+    let at = this.#bitOffset / 8 | 0;
+    let shift = this.#bitOffset & 7;
+    for (let i = start; i < end; i++) {
+      const high = shift + width > 32 ? view.getUint8(at + 4) << 32 - shift : 0;
+      into[i] = (view.getUint32(at, true) >>> shift | high) & mask;
+      at += shift + width >> 3;
+      shift = shift + width & 7;
+    }
+  }
 }
 
-function unpack(
-  view: DataView,
-  start: number,
-  width: number,
-  mask: number,
-  into: Int32Array,
-): void {
-  let at = start;
-  let shift = 0;
-  for (let i = 0; i < into.length; i++) {
-    const high = shift + width > 32 ? view.getUint8(at + 4) << 32 - shift : 0;
-    into[i] = (view.getUint32(at, true) >>> shift | high) & mask;
-    at += shift + width >> 3;
-    shift = shift + width & 7;
+function checkRange(values: Int32Array, max: number): void {
+  for (let i = 0; i < values.length; i++) {
+    if (values[i] >>> 0 > max) throw new Error(TOO_HIGH);
   }
 }

@@ -1,6 +1,22 @@
 // What pandas keeps in a Parquet file's metadata instead of its schema.
-import type { FileMetaData } from "hyparquet";
-import { type Column, GENERATED_PAGE_ROWS, INTEGER, type Page, unsupported } from "../column.ts";
+import {
+  BOOLEAN,
+  BYTES,
+  type Column,
+  type ColumnType,
+  DATE,
+  DECIMAL,
+  DURATION,
+  FLOAT16,
+  FLOAT32,
+  FLOAT64,
+  GENERATED_PAGE_ROWS,
+  INTEGER,
+  type Page,
+  STRING,
+  TIMESTAMP,
+  unsupported,
+} from "../column.ts";
 import { integerCells, WHOLE } from "../exact_numbers.ts";
 
 /** An evenly spaced index, which pandas does not store as a column. */
@@ -11,32 +27,75 @@ interface RangeIndex {
   readonly step: number;
 }
 
-interface PandasMetadata {
-  readonly index_columns?: readonly (string | RangeIndex)[];
-  readonly columns?: readonly { readonly field_name?: string; readonly numpy_type?: string }[];
+interface PandasColumn {
+  readonly name: unknown;
+  readonly field_name?: string;
+  readonly pandas_type?: string;
+  readonly numpy_type?: string;
+  readonly metadata?: { readonly scale?: number } | null;
 }
 
-/** The schema calls these integers, and lacks their unit. */
-const UNIT_TYPES = /^(?:timedelta|period|duration)/;
+export interface PandasMetadata {
+  readonly index_columns?: readonly (string | RangeIndex)[];
+  readonly columns?: readonly PandasColumn[];
+  /** fastparquet lists these separately. */
+  readonly partition_columns?: readonly PandasColumn[];
+}
+
+/** A string of JSON, or a number that only Python's JSON has. */
+const STRING_OR_NON_FINITE = /("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g;
+const DURATION_NAME = /^(?:timedelta64|duration)\[(s|ms|us|ns)\]/;
+const UNIT_DIGITS: Readonly<Record<string, number>> = { s: 0, ms: 3, us: 6, ns: 9 };
+
+/** The types by their `pandas_type`. The metadata lacks the type of a category's values. */
+const TYPES: ReadonlyMap<string, ColumnType> = new Map([
+  ["bool", BOOLEAN],
+  ["float16", FLOAT16],
+  ["float32", FLOAT32],
+  ["float64", FLOAT64],
+  ["unicode", STRING],
+  ["bytes", BYTES],
+  ["date", DATE],
+  ["datetime", { ...TIMESTAMP, hasZone: false }],
+  ["datetimetz", { ...TIMESTAMP, hasZone: true }],
+  ["time", unsupported("time")],
+]);
 
 /** Returns whether pandas or Dask has made up this name for an index. */
 export function isUnnamedIndex(name: string): boolean {
   return /^__(?:index_level_\d+|null_dask_index)__$/.test(name);
 }
 
-/** Returns the columns with the types that pandas gives them, and with a named range index. */
-export function withPandasColumns(stored: readonly Column[], metadata: FileMetaData): Column[] {
-  const json = metadata.key_value_metadata?.find(({ key }) => key === "pandas")?.value ?? "{}";
-  const { columns = [], index_columns: indexes = [] }: PandasMetadata = JSON.parse(json);
-  const types = new Map(columns.map((column) => [column.field_name, column.numpy_type ?? ""]));
-  const typed = stored.map((column) => {
-    const name = types.get(column.name) ?? "";
-    return UNIT_TYPES.test(name) ? { ...column, type: unsupported(name) } : column;
-  });
-  const ranges = indexes.filter((index) => typeof index !== "string")
-    .filter(({ name }) => name !== null && !stored.some((column) => column.name === name))
-    .filter((range) => describes(range, Number(metadata.num_rows)));
-  return [...ranges.map(rangeColumn), ...typed];
+export function parsePandasMetadata(json: string): PandasMetadata {
+  return JSON.parse(json.replace(STRING_OR_NON_FINITE, (_, text?: string) => text ?? "null"));
+}
+
+export function pandasTypes(metadata: PandasMetadata): Map<string, ColumnType> {
+  const types = new Map<string, ColumnType>();
+  for (const column of [...metadata.columns ?? [], ...metadata.partition_columns ?? []]) {
+    const type = typeOf(column);
+    if (type !== undefined) types.set(column.field_name ?? String(column.name), type);
+  }
+  return types;
+}
+
+function typeOf(column: PandasColumn): ColumnType | undefined {
+  const name = column.pandas_type ?? "";
+  const dtype = column.numpy_type ?? "";
+  const [, unit] = DURATION_NAME.exec(dtype) ?? [];
+  if (unit !== undefined) return { ...DURATION, digits: UNIT_DIGITS[unit] };
+  if (/^(?:period|interval|timedelta)/.test(dtype)) return unsupported(dtype);
+  if (/^(?:str|string|large_string)\b/.test(dtype)) return STRING;
+  if (/^u?int\d+$/i.test(name)) return INTEGER;
+  if (name === "decimal") return { ...DECIMAL, digits: column.metadata?.scale ?? 0 };
+  return TYPES.get(name);
+}
+
+/** Returns a column for each range index that has a name. */
+export function rangeColumns(metadata: PandasMetadata, rowCount: number): Column[] {
+  return (metadata.index_columns ?? []).filter((index) => typeof index !== "string")
+    .filter((range) => range.name !== null && describes(range, rowCount))
+    .map(rangeColumn);
 }
 
 /** A tool that filters or splits the rows may keep the metadata of all of them. */

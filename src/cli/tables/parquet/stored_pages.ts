@@ -3,8 +3,16 @@ import type { CompressionCodec, Compressors, DataReader, PageHeader } from "hypa
 import { parquetHeader } from "hyparquet/src/column.js";
 import { decompressPage } from "hyparquet/src/datapage.js";
 import { compressors } from "hyparquet-compressors";
-import { crc32, gunzipSync, zstdDecompressSync } from "node:zlib";
+import { brotliDecompressSync, crc32, gunzipSync, zstdDecompressSync } from "node:zlib";
 import { readRange } from "../../transfer/file_range.ts";
+import { decompressBlock, decompressFramesOrBlock } from "./lz4_blocks.ts";
+
+/** The offsets between which a column chunk's pages are stored, and their compression. */
+export interface PageRange {
+  readonly start: number;
+  readonly end: number;
+  readonly codec: CompressionCodec;
+}
 
 export interface StoredPage {
   readonly header: PageHeader;
@@ -16,37 +24,43 @@ export interface StoredPage {
 /** A header's length is not stored, and its statistics may hold long values. */
 const HEADER_BYTES_START = 1024;
 const HEADER_BYTES_MAX = 16 * 1_048_576;
+/** The faster decoder of Snappy copies its input and its output, and never frees that memory. */
+const WASM_PAGE_BYTES_MAX = 8 * 1_048_576;
+const ZLIB_CHUNK_BYTES_MIN = 64;
+export const LENGTH_BYTES = 4;
 
 const COMPRESSORS: Compressors = {
-  ...compressors,
+  SNAPPY: (input, length) =>
+    decompressPage(input, length, "SNAPPY", length > WASM_PAGE_BYTES_MAX ? {} : compressors),
   GZIP: (input, length) => gunzipSync(input, outputOptions(length)),
+  BROTLI: (input, length) => brotliDecompressSync(input, outputOptions(length)),
   ZSTD: (input, length) => zstdDecompressSync(input, outputOptions(length)),
+  LZ4: decompressFramesOrBlock,
+  LZ4_RAW: decompressBlock,
 };
 
-function outputOptions(length: number): { maxOutputLength: number } {
-  return { maxOutputLength: length + 1 };
+/** An output that fits into one chunk is not copied. */
+function outputOptions(length: number): { maxOutputLength: number; chunkSize: number } {
+  return { maxOutputLength: length + 1, chunkSize: Math.max(length + 1, ZLIB_CHUNK_BYTES_MIN) };
 }
 
-/** Yields the pages from the offset `start` on. The caller knows where they end. */
-export function* storedPages(
-  file: Deno.FsFile,
-  start: number,
-  codec: CompressionCodec,
-): Generator<StoredPage, never> {
-  const fileBytes = file.statSync().size;
-  for (let at = start;;) {
-    const { header, end } = readHeader(file, at, fileBytes);
+/** Yields the pages of a range. The caller knows how many it needs. */
+export function* storedPages(file: Deno.FsFile, range: PageRange): Generator<StoredPage, never> {
+  const limit = Math.min(range.end, file.statSync().size);
+  for (let at = range.start;;) {
+    const { header, end } = readHeader(file, at, limit);
     const pageEnd = end + header.compressed_page_size;
-    if (!(pageEnd >= end && pageEnd <= fileBytes)) {
+    if (!(pageEnd >= end && pageEnd <= limit)) {
       throw new Error(`the page at byte ${at} has a wrong length`);
     }
-    const bytes = readRange(file, end, pageEnd);
-    if (header.crc !== undefined && header.crc >>> 0 !== crc32(bytes)) {
-      throw new Error(`the page at byte ${at} has a wrong checksum`);
-    }
-    yield decompressed(header, bytes, codec);
+    yield decompressed(header, checked(header, readRange(file, end, pageEnd), at), range.codec);
     at = pageEnd;
   }
+}
+
+function checked({ crc }: PageHeader, bytes: Uint8Array, at: number): Uint8Array {
+  if (crc === undefined || crc >>> 0 === crc32(bytes)) return bytes;
+  throw new Error(`the page at byte ${at} has a wrong checksum`);
 }
 
 function decompressed(header: PageHeader, bytes: Uint8Array, codec: CompressionCodec): StoredPage {
@@ -64,10 +78,10 @@ function decompressed(header: PageHeader, bytes: Uint8Array, codec: CompressionC
 function readHeader(
   file: Deno.FsFile,
   start: number,
-  fileBytes: number,
+  limit: number,
 ): { header: PageHeader; end: number } {
-  for (let length = HEADER_BYTES_START; start < fileBytes; length *= 16) {
-    const reader = readerOf(readRange(file, start, Math.min(start + length, fileBytes)));
+  for (let length = HEADER_BYTES_START; start < limit; length *= 16) {
+    const reader = readerOf(readRange(file, start, Math.min(start + length, limit)));
     try {
       return { header: parquetHeader(reader), end: start + reader.offset };
     } catch {
@@ -79,4 +93,11 @@ function readHeader(
 
 export function readerOf(bytes: Uint8Array): DataReader {
   return { view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), offset: 0 };
+}
+
+/** Returns the part of `bytes` whose length is at their start. */
+export function afterLength(bytes: Uint8Array): Uint8Array {
+  const end = LENGTH_BYTES + readerOf(bytes).view.getUint32(0, true);
+  if (end > bytes.length) throw new Error("a page ends too early");
+  return bytes.subarray(LENGTH_BYTES, end);
 }

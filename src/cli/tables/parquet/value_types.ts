@@ -1,16 +1,24 @@
 // Parquet's types of single values, and how each becomes cells without a loss.
 import type { DecodedArray, SchemaElement } from "hyparquet";
 import { parseFloat16 } from "hyparquet/src/convert.js";
+import { isAscii, isUtf8 } from "node:buffer";
 import { Cells } from "../cells.ts";
 import {
   BOOLEAN,
+  BYTES,
   type ColumnType,
   DATE,
+  DECIMAL,
+  DURATION,
+  FLOAT16,
+  FLOAT32,
+  FLOAT64,
   INTEGER,
   ONLY_NULLS,
   STRING,
   TIMESTAMP,
   unsupported,
+  UUID,
 } from "../column.ts";
 import { integerCells, type Scale, signedInteger, WHOLE } from "../exact_numbers.ts";
 
@@ -25,65 +33,103 @@ const NANOSECONDS_PER_DAY = 86_400_000_000_000n;
 const EPOCH_DAY = 2_440_588n;
 const UNIT_DIGITS = { MILLIS: 3, MICROS: 6, NANOS: 9 } as const;
 const UUID_GROUPS = /^(.{8})(.{4})(.{4})(.{4})/;
-const FLOAT32: ColumnType = { name: "float32", kind: "float", format: "FP32" };
-const FLOAT64: ColumnType = { name: "float64", kind: "float", format: "FP64" };
-const DECIMAL: ColumnType = { name: "decimal", kind: "decimal", format: "BYTES" };
+/** Arrow's widest decimal has 76 digits, and those of PostgreSQL have 1,000. */
+const SCALE_MAX = 1000;
+const INT128_BYTES = 16;
 
 /** The types of values that have no annotation. */
 const PHYSICAL_TYPES: Readonly<Record<string, ValueType>> = {
   BOOLEAN: { ...BOOLEAN, encode: (values) => integerCells(Uint8Array.from(values, Number), WHOLE) },
-  INT32: { ...INTEGER, encode: (values) => integerCells(values, WHOLE) },
-  INT64: { ...INTEGER, encode: (values) => integerCells(values, WHOLE) },
-  INT96: timestamps("NANOS", (values) => Array.from(values as bigint[], nanosecondsOf)),
+  INT32: integers(32, true),
+  INT64: integers(64, true),
+  INT96: ticks({ ...TIMESTAMP, digits: 9 }, (all) => Array.from(all as bigint[], nanosecondsOf)),
   FLOAT: { ...FLOAT32, encode: (values) => Cells.ofFloats(values as Float32Array) },
   DOUBLE: { ...FLOAT64, encode: (values) => Cells.ofFloats(values as Float64Array) },
-  BYTE_ARRAY: { ...STRING, name: "bytes", encode: byteCells },
-  FIXED_LEN_BYTE_ARRAY: { ...STRING, name: "bytes", encode: byteCells },
+  BYTE_ARRAY: { ...BYTES, encode: byteCells },
+  FIXED_LEN_BYTE_ARRAY: { ...BYTES, encode: byteCells },
 };
 
-/** Returns the type of a leaf of the schema. Older files have only its converted type. */
-export function valueTypeOf(element: SchemaElement): ValueType {
+/**
+ * Returns the type of a leaf of the schema. `declared` is its type in the writer's own schema, which
+ * counts where Parquet has no annotation for it.
+ */
+export function valueTypeOf(element: SchemaElement, declared?: ColumnType): ValueType {
+  const stored = storedTypeOf(element);
+  if (declared === undefined) return stored;
+  if (stored.name === BYTES.name) return fixedBytesAs(declared, element.type_length) ?? stored;
+  // fastparquet annotates a duration as a time of day, in microseconds whatever its unit was.
+  if (declared.name === DURATION.name && element.converted_type === "TIME_MICROS") {
+    return ticks({ ...DURATION, digits: UNIT_DIGITS.MICROS });
+  }
+  if (stored.name !== INTEGER.name) return stored;
+  if (declared.kind === "unsupported") return { ...declared, encode: byteCells };
+  return declared.digits !== undefined && declared.name !== DECIMAL.name ? ticks(declared) : stored;
+}
+
+/** Older files have only a converted type. */
+function storedTypeOf(element: SchemaElement): ValueType {
   const { type: physical = "unknown", logical_type: logical } = element;
-  if (logical?.type === "TIMESTAMP") return timestamps(logical.unit);
+  if (logical?.type === "TIMESTAMP") {
+    const hasZone = logical.isAdjustedToUTC;
+    return ticks({ ...TIMESTAMP, digits: UNIT_DIGITS[logical.unit], hasZone });
+  }
   if (logical?.type === "DECIMAL") return decimals(logical.scale);
-  if (logical?.type === "INTEGER") return logical.isSigned ? PHYSICAL_TYPES.INT64 : UNSIGNED;
+  if (logical?.type === "INTEGER") return integers(logical.bitWidth, logical.isSigned);
   const annotation: string | undefined = logical?.type ?? element.converted_type;
   if (annotation === undefined) return PHYSICAL_TYPES[physical] ?? refused(physical);
   if (annotation === "DECIMAL") return decimals(element.scale ?? 0);
-  if (annotation.startsWith("INT_")) return PHYSICAL_TYPES.INT64;
-  if (annotation.startsWith("UINT_")) return UNSIGNED;
+  const [, unsigned, bits] = /^(U?)INT_(\d+)$/.exec(annotation) ?? [];
+  if (bits !== undefined) return integers(Number(bits), unsigned === "");
   return ANNOTATED_TYPES[annotation] ?? refused(annotation);
 }
 
-const UNSIGNED: ValueType = {
-  ...INTEGER,
-  encode: (values) =>
-    integerCells(
-      values instanceof BigInt64Array
-        ? new BigUint64Array(values)
-        : new Uint32Array(values as Int32Array),
-      WHOLE,
-    ),
-};
+/** Returns the declared type if it is stored as plain bytes of this length. */
+function fixedBytesAs(declared: ColumnType, length?: number): ValueType | null {
+  if (declared.name === FLOAT16.name && length === 2) return ANNOTATED_TYPES.FLOAT16;
+  if (length !== INT128_BYTES) return null;
+  if (declared.name === UUID.name) return ANNOTATED_TYPES.UUID;
+  if (declared.bits !== 8 * INT128_BYTES) return null;
+  // Polars stores these integers in little-endian order, unlike Parquet's decimals.
+  const integerOf = (bytes: Uint8Array): bigint => {
+    const value = signedInteger(bytes.toReversed());
+    return declared.isSigned ? value : BigInt.asUintN(8 * INT128_BYTES, value);
+  };
+  return {
+    ...declared,
+    encode: (values) => integerCells((values as Uint8Array[]).map(integerOf), WHOLE),
+  };
+}
 
-const TEXT: ValueType = { ...STRING, encode: byteCells };
+function integers(bits: number, isSigned: boolean): ValueType {
+  const unsigned = (values: DecodedArray): DecodedArray =>
+    values instanceof BigInt64Array
+      ? new BigUint64Array(values)
+      : new Uint32Array(values as Int32Array);
+  return {
+    ...INTEGER,
+    bits,
+    isSigned,
+    encode: (values) => integerCells(isSigned ? values : unsigned(values), WHOLE),
+  };
+}
+
+const TEXT: ValueType = { ...STRING, encode: textCells };
 
 const ANNOTATED_TYPES: Readonly<Record<string, ValueType>> = {
   STRING: TEXT,
   UTF8: TEXT,
   ENUM: TEXT,
   JSON: TEXT,
-  UUID: { ...STRING, name: "UUID", encode: uuidCells },
+  UUID: { ...UUID, encode: uuidCells },
   DATE: {
     ...DATE,
     encode: (days) =>
       integerCells(new Float64Array(days as Int32Array).map((day) => day * SECONDS_PER_DAY), WHOLE),
   },
-  TIMESTAMP_MILLIS: timestamps("MILLIS"),
-  TIMESTAMP_MICROS: timestamps("MICROS"),
+  TIMESTAMP_MILLIS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MILLIS }),
+  TIMESTAMP_MICROS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MICROS }),
   FLOAT16: {
-    ...FLOAT32,
-    name: "float16",
+    ...FLOAT16,
     encode: (values) => Cells.ofFloats(Float32Array.from(values, (half) => parseFloat16(half)!)),
   },
   NULL: { ...ONLY_NULLS, encode: byteCells },
@@ -93,18 +139,21 @@ function refused(name: string): ValueType {
   return { ...unsupported(name.toLowerCase()), encode: byteCells };
 }
 
-function timestamps(
-  unit: keyof typeof UNIT_DIGITS,
+/** Returns a time or a duration, whose integers become seconds. */
+function ticks(
+  type: ColumnType,
   ticksOf: (values: DecodedArray) => DecodedArray = (values) => values,
 ): ValueType {
-  const scale: Scale = { digits: UNIT_DIGITS[unit], isTrimmed: true };
-  return { ...TIMESTAMP, encode: (values) => integerCells(ticksOf(values), scale) };
+  const scale: Scale = { digits: type.digits!, isTrimmed: true };
+  return { ...type, encode: (values) => integerCells(ticksOf(values), scale) };
 }
 
 function decimals(digits: number): ValueType {
+  if (!(digits >= 0 && digits <= SCALE_MAX)) return refused(`decimal with a scale of ${digits}`);
   const scale: Scale = { digits, isTrimmed: false };
   return {
     ...DECIMAL,
+    digits,
     encode: (values) =>
       integerCells(Array.isArray(values) ? values.map(signedInteger) : values, scale),
   };
@@ -121,6 +170,14 @@ function byteCells(values: DecodedArray): Cells {
   const cells = new Cells("BYTES");
   for (const value of values) cells.addBytes(value);
   return cells;
+}
+
+function textCells(values: DecodedArray): Cells {
+  const cells = byteCells(values);
+  if (isAscii(cells.encoded) || (values as Uint8Array[]).every((text) => isUtf8(text))) {
+    return cells;
+  }
+  throw new Error("a string is not valid UTF-8");
 }
 
 function uuidCells(values: DecodedArray): Cells {

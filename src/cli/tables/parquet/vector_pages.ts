@@ -23,7 +23,9 @@ export function* vectorPages(pages: Iterable<LevelPage>, elementLevel: number): 
       if (repetitionLevels[i] === 0) {
         vector.moveTo(cells);
         vector.state = level < elementLevel - 1 ? "null" : "list";
-      } else if (vector.state !== "list") throw new Error("an element belongs to no list");
+      } else if (vector.isEmpty || level < elementLevel) {
+        throw new Error("an element belongs to no list");
+      }
       if (level < elementLevel) continue;
       const index = indexes === null ? i : indexes[i];
       vector.add(index === NULL_INDEX ? NaN : page.cells.floatOf(index));
@@ -39,6 +41,10 @@ class OpenVector {
   isRounded = false;
   #floats = new Float32Array(16);
   #count = 0;
+
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
 
   add(value: number): void {
     if (this.#count === this.#floats.length) this.#floats = grown(this.#floats);

@@ -1,0 +1,43 @@
+// What a Parquet file's writer says about its columns, in addition to Parquet's own schema.
+import type { FileMetaData } from "hyparquet";
+import type { Column, ColumnType } from "../column.ts";
+import { arrowTypes } from "./arrow_schema.ts";
+import { pandasTypes, parsePandasMetadata, rangeColumns } from "./pandas_columns.ts";
+import { sparkTypes } from "./spark_schema.ts";
+
+export interface WriterSchema {
+  /** These include partition columns, which the file does not store. */
+  readonly types: ReadonlyMap<string, ColumnType>;
+  /** The columns whose values follow from the metadata. */
+  readonly generated: readonly Column[];
+}
+
+/** Throws if the writer's metadata is corrupt. */
+export function writerSchemaOf(metadata: FileMetaData): WriterSchema {
+  const pandas = parsed(metadata, "pandas", (json) => {
+    const described = parsePandasMetadata(json);
+    const generated = rangeColumns(described, Number(metadata.num_rows));
+    return { types: pandasTypes(described), generated };
+  });
+  // Arrow's types win, because a table keeps pandas' metadata when its columns are converted.
+  const types = new Map([
+    ...pandas?.types ?? [],
+    ...parsed(metadata, "org.apache.spark.sql.parquet.row.metadata", sparkTypes) ?? [],
+    ...parsed(metadata, "ARROW:schema", arrowTypes) ?? [],
+  ]);
+  return { types, generated: pandas?.generated ?? [] };
+}
+
+function parsed<Result>(
+  metadata: FileMetaData,
+  key: string,
+  parse: (value: string) => Result,
+): Result | null {
+  const value = metadata.key_value_metadata?.find((pair) => pair.key === key)?.value;
+  try {
+    return value ? parse(value) : null;
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new Error(`its metadata ${JSON.stringify(key)} is corrupt (${message})`, { cause });
+  }
+}
