@@ -32,7 +32,7 @@ export async function importTable(
   output: ToolOutput,
 ): Promise<void> {
   using line = new ProgressLine(output.progress);
-  const table = new Table(path, (other) => output.warn(`${other} is not Parquet, and is left out`));
+  const table = new Table(path, (message) => output.warn(message), options.key?.columns);
   const source = new RowSource(table, options, line);
   using target = await TableTarget.find(endpointOf(options), options.db ?? 0);
   const { headline, notes, differenceCount } =
