@@ -75,18 +75,19 @@ function* partsIn(
     const entry = statSync(path, { throwIfNoEntry: !isHidden });
     if (entry === undefined) continue;
     if (!entry.isDirectory()) {
-      if (!isParquetFile(path)) {
-        if (!isHidden) warn(`${path} is not Parquet, and is left out`);
-      } else if (isHidden) throw hiddenPartError(path);
-      else yield { path, partition };
-    } else if (name.startsWith(".")) warn(`${path} is hidden, and is left out`);
-    else if (column !== undefined) {
-      yield* partsIn(path, new Map(partition).set(column, value), depth + 1, warn);
-    } else if (!isHidden || name === SNOWFLAKE_NULL) {
-      yield* partsIn(path, partition, depth + 1, warn);
-    } else {for (const part of partsIn(path, partition, depth + 1, () => {})) {
-        throw hiddenPartError(part.path);
-      }}
+      const isPart = isParquetFile(path);
+      if (isPart && isHidden) throw hiddenPartError(path);
+      if (isPart) yield { path, partition };
+      else if (!isHidden) warn(`${path} is not Parquet, and is left out`);
+    } else if (name.startsWith(".")) {
+      warn(`${path} is hidden, and is left out`);
+    } else if (isHidden && column === undefined && name !== SNOWFLAKE_NULL) {
+      const [part] = partsIn(path, partition, depth + 1, () => {});
+      if (part !== undefined) throw hiddenPartError(part.path);
+    } else {
+      const inner = column === undefined ? partition : new Map(partition).set(column, value);
+      yield* partsIn(path, inner, depth + 1, warn);
+    }
   }
 }
 

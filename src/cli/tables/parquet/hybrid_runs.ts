@@ -14,6 +14,7 @@ export class RunReader {
   readonly #reader: DataReader;
   readonly #end: number;
   readonly #mask: number;
+  readonly #paddedMask: number;
   /** The current run: the number of its unread values, and the offset of the next one in bits. */
   #left = 0;
   #bitOffset = 0;
@@ -26,6 +27,7 @@ export class RunReader {
     this.#reader = { view: new DataView(padded.buffer), offset: 0 };
     this.#end = bytes.length;
     this.#mask = 2 ** bitWidth - 1 | 0;
+    this.#paddedMask = 256 ** Math.ceil(bitWidth / 8) - 1 | 0;
   }
 
   /** Returns the next `count` values. Throws if the bytes have fewer, or one above `max`. */
@@ -66,8 +68,7 @@ export class RunReader {
 
   /** The value is padded to whole bytes, with zeros. */
   #repeatedValue(): number {
-    const word = this.#reader.view.getInt32(this.#bitOffset / 8, true);
-    const value = word & 256 ** Math.ceil(this.bitWidth / 8) - 1;
+    const value = this.#reader.view.getInt32(this.#bitOffset / 8, true) & this.#paddedMask;
     if ((value & ~this.#mask) !== 0) throw new Error(TOO_HIGH);
     return value;
   }
