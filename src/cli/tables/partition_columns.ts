@@ -1,10 +1,12 @@
 // The columns that a table's `column=value` folders stand for.
 //
 // A folder's name has no type, so a column has the type in the files' metadata. Without one, it has
-// the first type that all of its values fit. In a key, no guess may change the folder's text.
+// the first type that all of its values fit. In a key or a category, no guess may change the
+// folder's text.
 import { unescape } from "node:querystring";
 import {
   BOOLEAN,
+  CATEGORY,
   type Column,
   type ColumnType,
   constantColumn,
@@ -27,7 +29,7 @@ export interface PartitionedFile {
 
 const HIVE_NULL = "__HIVE_DEFAULT_PARTITION__";
 const GUESSED_TYPES: readonly ColumnType[] = [INTEGER, BOOLEAN, DATE, TIMESTAMP, STRING];
-const GUESSED_KEY_TYPES: readonly ColumnType[] = [INTEGER, STRING];
+const VERBATIM_TYPES: readonly ColumnType[] = [INTEGER, STRING];
 
 /** Returns the partition columns of each file. */
 export function partitionColumns(
@@ -37,10 +39,12 @@ export function partitionColumns(
   const columns: Column[][] = files.map(() => []);
   for (const escaped of new Set(files.flatMap(({ partition }) => [...partition.keys()]))) {
     const name = unescape(escaped);
-    const declared = files.map(({ declaredTypes }) => declaredTypes.get(name));
+    const recorded = files.map(({ declaredTypes }) => declaredTypes.get(name));
+    const declared = recorded.map((type) => type === CATEGORY ? undefined : type);
+    const isVerbatim = keyColumns.includes(name) || recorded.includes(CATEGORY);
     const texts = textsOf(files, escaped);
     const fallback = declared.find((type, i) => type !== undefined && texts[i] !== null) ??
-      guessedType(texts, keyColumns.includes(name) ? GUESSED_KEY_TYPES : GUESSED_TYPES);
+      guessedType(texts, isVerbatim ? VERBATIM_TYPES : GUESSED_TYPES);
     for (const [i, text] of texts.entries()) {
       columns[i].push(columnOf(name, declared[i] ?? fallback, text));
     }

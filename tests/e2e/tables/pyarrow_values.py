@@ -186,6 +186,7 @@ def check_typed_partitions():
     parts = {
         "day_text": ["2026-03-01", None],
         "flag_text": ["true", "false"],
+        "day_category": pandas.Categorical(["2026-03-01", None]),
         "null_text": ["_NULL_", "NULL"],
         "day": [datetime.date(2026, 3, 1), None],
         "at": pandas.to_datetime(["2026-03-01 01:02:03.5", None]).tz_localize("Asia/Tokyo"),

@@ -2,6 +2,7 @@
 import {
   BOOLEAN,
   BYTES,
+  CATEGORY,
   type Column,
   type ColumnType,
   DATE,
@@ -47,7 +48,7 @@ const STRING_OR_NON_FINITE = /("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g;
 const DURATION_NAME = /^(?:timedelta64|duration)\[(s|ms|us|ns)\]/;
 const UNIT_DIGITS: Readonly<Record<string, number>> = { s: 0, ms: 3, us: 6, ns: 9 };
 
-/** The types by their `pandas_type`. The metadata lacks the type of a category's values. */
+/** The types by their `pandas_type`. */
 const TYPES: ReadonlyMap<string, ColumnType> = new Map([
   ["bool", BOOLEAN],
   ["float16", FLOAT16],
@@ -55,6 +56,7 @@ const TYPES: ReadonlyMap<string, ColumnType> = new Map([
   ["float64", FLOAT64],
   ["unicode", STRING],
   ["bytes", BYTES],
+  ["categorical", CATEGORY],
   ["date", DATE],
   ["datetime", { ...TIMESTAMP, hasZone: false }],
   ["datetimetz", { ...TIMESTAMP, hasZone: true }],
