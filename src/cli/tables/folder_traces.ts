@@ -46,7 +46,8 @@ function unfinishedCopyOf(
   present: ReadonlySet<string>,
   mayBeParquet: () => boolean,
 ): string | null {
-  const [, hadoopPart, part = hadoopPart] = CHECKSUM_NAME.exec(name) ?? [];
+  const [, hadoopPart, otherPart] = CHECKSUM_NAME.exec(name) ?? [];
+  const part: string | undefined = hadoopPart ?? otherPart;
   if (part !== undefined) {
     if (present.has(part)) return null;
     return `is the checksum of ${part}, which is missing: finish the copy, or remove the checksum`;
