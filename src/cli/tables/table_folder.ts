@@ -65,7 +65,12 @@ function* partsIn(
 ): Generator<TablePart> {
   if (depth > DEPTH_MAX) throw new Error(`${folder} is nested too deeply`);
   refuseTableFormat(folder);
-  const names = namesIn(folder).filter((name) => !MARKER_NAME.test(name));
+  const allNames = namesIn(folder);
+  // Tools that copy a table make each folder before its files.
+  if (allNames.length === 0 && PARTITION_FOLDER.test(basename(folder))) {
+    throw new Error(`the partition ${folder} is empty: finish the copy, or remove the folder`);
+  }
+  const names = allNames.filter((name) => !MARKER_NAME.test(name));
   refuseUnfinished(folder, names, mayBeParquet);
   for (const name of names) {
     const path = join(folder, name);

@@ -84,6 +84,11 @@ async function load(
   }
   if (stale !== null) {
     notes.push(`--prune deleted ${counted(stale.count, "row")} that the table lacks`);
+    if (stale.keptCount > 0) {
+      notes.push(
+        `--prune kept ${counted(stale.keptCount, "key")} with other fields under rows' keys`,
+      );
+    }
   }
   const headline = `${counted(writer.writtenCount - emptyCount, "row")} stored`;
   return { headline, notes, differenceCount: 0 };

@@ -129,6 +129,9 @@ Deno.test("findTableParts() tells parts from their copies and from the files tha
   assert.deepEqual(find().sort(), parts);
   Deno.writeTextFileSync(`${folder.path}/_committed_1`, '{"added":["a.parquet"],"removed":["z"]}');
   assert.equal(find().length, parts.length);
+  Deno.mkdirSync(`${folder.path}/v=2`);
+  assert.throws(find, /the partition .*v=2 is empty: finish the copy/);
+  Deno.writeTextFileSync(`${folder.path}/v=2/_SUCCESS`, "");
   Deno.copyFileSync(parts[1], `${parts[1]}.bak`);
   assert.throws(find, /a\.parquet\.bak is a temporary file or a copy of a part/);
   Deno.renameSync(`${parts[1]}.bak`, `${folder.path}/z`);

@@ -67,22 +67,36 @@ Deno.test("--prune lets a string ID match any text, and keeps hashes without its
   }
 });
 
-Deno.test("--prune needs --force for a string ID's hash that has another field too", async () => {
+Deno.test("--prune doubts a string ID's hash that has another field, or lies under a row", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   const table = (n: bigint): string =>
     writeParquet(folder, "t.parquet", { id: ids(0, 50).map(String), n: Array(50).fill(n) });
   await imports(0, server, table(1n), ...PRUNE);
-  await ask(server, "HSET", "user:7:cart", "n", "2", "lamp", "1");
-  await ask(server, "HSET", "user:gone", "n", "2");
-  const before = await hashesOf(server);
-  assert.match(
-    await imports(1, server, table(2n), ...PRUNE),
-    /1 key with fields that the table lacks, such as "user:7:cart", so nothing was written/,
-  );
-  assert.deepEqual(await hashesOf(server), before);
-  assert.match(await imports(0, server, table(2n), ...PRUNE, "--force"), /deleted 2 rows/);
-  assert.equal(await ask(server, "DBSIZE"), 50);
+  for (
+    const [key, fields, stays] of [
+      ["user:old", ["n", "2", "dropped", "1"], false],
+      ["user:7:30d", ["n", "2"], false],
+      ["user:7:cart", ["n", "2", "lamp", "1"], true],
+      ["user:gone:cart", ["n", "2", "lamp", "1"], true],
+    ] as const
+  ) {
+    await ask(server, "HSET", key, ...fields);
+    await ask(server, "HSET", "user:gone", "n", "2");
+    const before = await hashesOf(server);
+    assert.match(
+      await imports(1, server, table(2n), ...PRUNE),
+      new RegExp(`1 key, such as "${key}", .* so nothing was written`),
+    );
+    assert.deepEqual(await hashesOf(server), before);
+    assert.match(
+      await imports(0, server, table(1n), ...PRUNE, "--force"),
+      stays ? /deleted 1 row [^]*kept 1 key / : /deleted 2 rows/,
+    );
+    assert.deepEqual([await ask(server, "DEL", key), await ask(server, "DBSIZE")], [+stays, 50]);
+  }
+  await ask(server, "HSET", "user:sso:42", "n", "2");
+  assert.match(await imports(0, server, table(1n), ...PRUNE), /deleted 1 row /);
 });
 
 Deno.test("--prune needs --force for over a tenth of the rows, and then writes nothing", async () => {
