@@ -29,7 +29,8 @@ async function startLapsed(kind: Kind): Promise<Traffic> {
 }
 
 function secondsOf(replies: readonly Reply[]): number[] {
-  return [...new Set(replies.map(({ waitedMs }) => Math.floor(waitedMs / 1000)))];
+  const seconds = new Set(replies.map(({ waitedMs }) => Math.floor(waitedMs / 1000)));
+  return [...seconds].sort((a, b) => a - b);
 }
 
 for (const kind of [CHAT, LETTER, STREAM, ROWS, VECTORS, VECTOR]) {
