@@ -8,6 +8,7 @@ import { clusterCommand } from "./cluster/cluster_command.ts";
 import { exportCommand } from "./transfer/export.ts";
 import { importCommand } from "./transfer/import.ts";
 import { pingCommand } from "./ping.ts";
+import { tableCommand } from "./tables/versions/table_command.ts";
 import { EXIT_USAGE, ToolFailure, type ToolOutput } from "./tool_failure.ts";
 import { walCommand } from "./wal/wal.ts";
 import { idleOptionWarnings } from "./idle_options.ts";
@@ -30,6 +31,7 @@ export async function runTool(argv: readonly string[], output: ToolOutput): Prom
       pingCommand(output.print),
       benchCommand(output),
       importCommand(output),
+      tableCommand(output),
       exportCommand(output),
       clusterCommand(output),
       walCommand(output),

@@ -51,6 +51,7 @@ export class Command implements AclCommand {
   readonly deniesOom: boolean;
   readonly isSlow: boolean;
   readonly isProtected: boolean;
+  readonly locksAllShards: boolean;
   readonly needsAuth: boolean;
   readonly needsLua: boolean;
   readonly runsWhileLoading: boolean;
@@ -103,6 +104,7 @@ export class Command implements AclCommand {
     this.deniesOom = this.has("denyoom");
     this.isSlow = this.has("slow");
     this.isProtected = this.has("protected");
+    this.locksAllShards = this.has("all_shards");
     this.needsAuth = !this.has("no_auth");
     this.needsLua = this.has("lua");
     this.runsWhileLoading = this.has("loading");

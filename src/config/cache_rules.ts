@@ -68,8 +68,6 @@ export class CacheRules extends PrefixTable<CacheRule> {
   readonly affectsReads: boolean;
   readonly affectsWrites: boolean;
   readonly affectsEviction: boolean;
-  /** Whether any rule says `evict=no`. */
-  readonly protectsKeys: boolean;
   /** The same in all threads for rules that evict the same keys. It is 0 if they affect none. */
   readonly evictionId: number;
 
@@ -78,7 +76,6 @@ export class CacheRules extends PrefixTable<CacheRule> {
     this.affectsReads = all.some(affectsReads);
     this.affectsWrites = all.some(affectsWrites);
     this.affectsEviction = all.some((rule) => rule.evicts !== null || affectsReads(rule));
-    this.protectsKeys = all.some((rule) => rule.evicts === false);
     this.evictionId = this.affectsEviction ? evictionIdOf(all) : 0;
   }
 

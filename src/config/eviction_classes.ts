@@ -5,12 +5,13 @@
 import { affectsReads, type CacheRules } from "./cache_rules.ts";
 import { isAllKeys, NO_EVICTION } from "./eviction_policies.ts";
 import { isProxyEntry } from "./model_prefix.ts";
+import { isTableKey } from "./table_prefix.ts";
 
 /** The policy decides. A volatile policy evicts the key only if it has a TTL. */
 export const ORDINARY_KEY = 0;
 /** The key is in a declared cache. */
 export const CACHE_KEY = 1;
-/** No policy evicts the key. */
+/** No policy evicts the key, because a rule says so or it belongs to a table. */
 export const PROTECTED_KEY = 2;
 /** The key is in a declared cache while it has a TTL, and is otherwise ordinary. */
 export const EXPIRING_CACHE_KEY = 3;
@@ -22,6 +23,7 @@ export function evictionClassOf(
   start: number,
   end: number,
 ): number {
+  if (isTableKey(bytes, start, end)) return PROTECTED_KEY;
   const rule = rules.affectsEviction ? rules.find(bytes, start, end) : null;
   if (rule?.evicts === false) return PROTECTED_KEY;
   if (rule?.evicts === true || isProxyEntry(bytes, start, end)) return CACHE_KEY;

@@ -1,5 +1,6 @@
 // Finds the rule with the longest prefix of a key. `--ttl-rule` and `--cache-rule` share it.
 import { encodedPrefix } from "./model_prefix.ts";
+import { isTableKey } from "./table_prefix.ts";
 
 export const PREFIX_CHARACTERS_MAX = 256;
 /** A prefix as users write it: literal text without glob characters, followed by `*`. */
@@ -33,9 +34,10 @@ export class PrefixTable<Rule extends { readonly prefix: string }> {
     }
   }
 
-  /** The rule for the key `bytes[start, end)`, or null. */
+  /** The rule for the key `bytes[start, end)`, or null. A table's key has none. */
   find(bytes: Uint8Array, start: number, end: number): Rule | null {
     if (start === end) return this.#fallback;
+    if (isTableKey(bytes, start, end)) return null;
     const entries = this.#entries[bytes[start]];
     for (let i = 0; i < entries.length; i++) {
       if (startsWith(bytes, start, end, entries[i].bytes)) return entries[i].rule;

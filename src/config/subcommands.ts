@@ -5,6 +5,7 @@ export const SUBCOMMANDS = {
   ping: "Check that a server is ready; exits with 0 or 1",
   bench: "Measure a server's throughput and latency",
   import: "Import a Parquet table, an RDB file, an AOF directory or a Redis server",
+  table: "Load, switch, verify or drop a versioned table",
   export: "Export a server's keys to an RDB file",
   cluster: "Show, reshard, back up or recover a cluster",
   wal: "Verify, dump, load or repair a data directory",

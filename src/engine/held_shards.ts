@@ -53,6 +53,7 @@ export class HeldShards {
   /** Replaces the set with the shards of the loaded command's keys. Returns the number of keys. */
   setKeys(c: CommandContext, command: Command): number {
     this.clear();
+    if (command.locksAllShards) this.addAll();
     return this.addKeys(c, command);
   }
 

@@ -18,7 +18,7 @@ import type { BatchAccounts } from "./batch_accounts.ts";
 import type { DiskTier } from "./disk/disk_tier.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { hashKeys } from "./command_keys.ts";
-import { loadArguments } from "./loaded_arguments.ts";
+import { loadArguments } from "../commands/context/loaded_arguments.ts";
 import { untilDone } from "../runtime/pacing.ts";
 
 /** A long read's command. Its arguments are copied, because the read buffer is reused. */

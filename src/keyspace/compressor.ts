@@ -7,6 +7,7 @@
 import { COMPRESS_BYTES_MAX, COMPRESS_BYTES_MIN, WORD_PADDING_BYTES } from "../limits.ts";
 import { joinPieces, startsWith } from "../bytes/piecewise_bytes.ts";
 import type { Settings } from "../config/settings.ts";
+import { isTableKey } from "../config/table_prefix.ts";
 import {
   compressed,
   entries,
@@ -56,10 +57,11 @@ export class Compressor {
     const keyBytes = key.end - key.start;
     if (this.#keys.length === COMPRESS_QUEUE_MAX) return;
     if (this.#keyBytes + keyBytes > COMPRESS_QUEUE_BYTES_MAX) return;
+    const name = new Uint8Array(key.view.buffer, key.view.byteOffset + key.start, keyBytes);
+    if (isTableKey(name, 0, keyBytes)) return;
     this.#keyBytes += keyBytes;
     const bytes = new Uint8Array(keyBytes + WORD_PADDING_BYTES);
-    const from = key.view.byteOffset + key.start;
-    bytes.set(new Uint8Array(key.view.buffer, from, keyBytes));
+    bytes.set(name);
     const view = new DataView(bytes.buffer);
     this.#keys.push({ hash: key.hash, database: key.database, view, start: 0, end: keyBytes });
   }

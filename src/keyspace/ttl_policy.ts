@@ -3,6 +3,7 @@
 // The result is stored and logged as an absolute time, so recovery reproduces it.
 import type { Settings } from "../config/settings.ts";
 import { PrefixTable } from "../config/prefix_table.ts";
+import { isTableKey } from "../config/table_prefix.ts";
 import type { TtlRule } from "../config/ttl_rules.ts";
 
 export class TtlPolicy {
@@ -31,6 +32,7 @@ export class TtlPolicy {
    * never.
    */
   expiresAtMs(bytes: Uint8Array, start: number, end: number, nowMs: number): number {
+    if (isTableKey(bytes, start, end)) return 0;
     const seconds = this.#rules.find(bytes, start, end)?.seconds ?? this.#settings.defaultTtlS;
     return seconds === 0 ? 0 : this.applyJitter(nowMs + seconds * 1000, nowMs);
   }

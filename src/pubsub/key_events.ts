@@ -62,6 +62,7 @@ const CLASSES: Readonly<Record<ChangeEvent, number>> = {
   "json.set": MODULE_EVENTS,
   "json.strappend": MODULE_EVENTS,
   "json.toggle": MODULE_EVENTS,
+  "table.change": MODULE_EVENTS,
   linsert: LIST_EVENTS,
   lpop: LIST_EVENTS,
   lpush: LIST_EVENTS,

@@ -36,6 +36,7 @@ export type ChangeEvent =
   | "json.set"
   | "json.strappend"
   | "json.toggle"
+  | "table.change"
   | "linsert"
   | "lpop"
   | "lpush"

@@ -78,6 +78,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "runtime",
   ],
   cli: [
+    "tables",
     "startup",
     "telemetry",
     "cluster/migration",
@@ -141,6 +142,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
   ],
   commands: [
+    "tables",
     "disk_cache",
     "json",
     "keyspace",
@@ -159,6 +161,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   pubsub: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "wal", "config", "bytes"],
   json: ["bytes"],
+  tables: ["config"],
   telemetry: ["store", "process", "config", "bytes"],
   persistence: ["store", "wal", "config", "bytes"],
   store: ["config", "bytes"],

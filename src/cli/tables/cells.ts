@@ -2,16 +2,24 @@
 //
 //   FP32, FP64   little-endian floats; a null is NaN
 //   BYTES        each value after its length as a uint32; the length 2^32 − 1 is a null
+//
+// A versioned table also reads INT32 and INT64, which are a file's integers without nulls.
 import { grown } from "../../bytes/grown_array.ts";
 import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 
-export type CellFormat = "FP32" | "FP64" | "BYTES";
+export type CellFormat = "FP32" | "FP64" | "INT32" | "INT64" | "BYTES";
 
 /** In a list of indexes, this stands for a null. */
 export const NULL_INDEX = -1;
 const LENGTH_BYTES = 4;
 const NULL_LENGTH = 2 ** 32 - 1;
-const WIDTHS: Readonly<Record<CellFormat, number>> = { FP32: 4, FP64: 8, BYTES: 0 };
+const WIDTHS: Readonly<Record<CellFormat, number>> = {
+  FP32: 4,
+  FP64: 8,
+  INT32: 4,
+  INT64: 8,
+  BYTES: 0,
+};
 const OFFSETS_START = 16;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -22,7 +30,7 @@ export class Cells {
   length = 0;
   bytes: Uint8Array;
   view: DataView;
-  /** The size of a float, or 0 for BYTES. */
+  /** The size of a number, or 0 for BYTES. */
   readonly width: number;
   /** For BYTES: the offset of each value's length, and then the end. */
   #offsets = new Int32Array(OFFSETS_START);
@@ -35,12 +43,21 @@ export class Cells {
 
   /** Returns cells that share the memory of `floats`. */
   static ofFloats(floats: Float32Array | Float64Array): Cells {
-    const cells = new Cells(floats instanceof Float32Array ? "FP32" : "FP64");
-    cells.bytes = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength);
-    cells.view = new DataView(floats.buffer, floats.byteOffset, floats.byteLength);
-    cells.count = floats.length;
-    cells.length = floats.byteLength;
+    return Cells.sharing(floats instanceof Float32Array ? "FP32" : "FP64", floats);
+  }
+
+  static sharing(format: CellFormat, { buffer, byteOffset, byteLength }: ArrayBufferView): Cells {
+    const cells = new Cells(format);
+    cells.bytes = new Uint8Array(buffer, byteOffset, byteLength);
+    cells.view = new DataView(buffer, byteOffset, byteLength);
+    cells.count = byteLength / cells.width;
+    cells.length = byteLength;
     return cells;
+  }
+
+  clear(): void {
+    this.count = 0;
+    this.length = 0;
   }
 
   /** The argument of HSETROWS. */

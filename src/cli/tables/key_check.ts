@@ -56,26 +56,27 @@ export function checkKeys(
     }
     line.show(`checking the keys: ${Math.floor(100 * slice.rowInTable / table.rowCount)} %`);
   }
-  if (rows !== null && !force && !verify) checkTies(table, rows, all);
-  const keptRows = rows?.keptRows(table.rowCount) ?? null;
+  if (rows !== null && !force && !verify) {
+    checkTies(table, rows, (key) => new TextDecoder().decode(all.bytesOf(key)));
+  }
+  const keptRows = rows === null ? null : new Uint8Array(table.rowCount);
+  for (const row of rows?.keptRows ?? []) keptRows![row] = 1;
   return { all, keptRows, tieCount: rows?.tieCount ?? 0 };
 }
 
-const REPEATED = "is repeated: add a column to --key, " +
+export const REPEATED: string = "is repeated: add a column to --key, " +
   "or keep each key's row with the greatest value with --latest COLUMN";
 const AMBIGUOUS = "is also the key of an earlier row with other values in its columns: " +
   "separate the columns in --key with a character that their values lack";
 
 /** The order of a folder's files says nothing about their age. */
-function checkTies(table: Table, rows: LatestRows, keys: ValueSet): void {
+export function checkTies(table: Table, rows: LatestRows, textOf: (key: number) => string): void {
   for (const { key, firstRow, lastRow } of rows.ties()) {
     const first = table.pathOf(firstRow);
     const last = table.pathOf(lastRow);
     if (first === last) continue;
     throw new Error(
-      `the key ${
-        shown(new TextDecoder().decode(keys.bytesOf(key)))
-      } has its latest value both in ` +
+      `the key ${shown(textOf(key))} has its latest value both in ` +
         `${first} and in ${last}: remove the outdated file, or pass --force to keep the latter's row`,
     );
   }
@@ -88,8 +89,12 @@ function checkKeyType(table: Table, column: string): void {
     const scaleOf = ({ name, digits }: ColumnType): number => name === "decimal" ? digits! : 0;
     return table.checkTypes(column, (a, b) => haveCommonType(a, b) && scaleOf(a) === scaleOf(b));
   }
+  throw keyTypeError(column, type);
+}
+
+export function keyTypeError(column: string, type: ColumnType): Error {
   const hint = type.kind === "float" ? " (pandas turns integers with nulls into floats)" : "";
-  throw new Error(
+  return new Error(
     `the key's column ${JSON.stringify(column)} has the type ${type.name}${hint}: ` +
       "convert it to integers or strings",
   );
@@ -106,7 +111,7 @@ function keyError(keys: Cells, slice: Slice, row: number, problem: string): Erro
   return new Error(`the key ${shown(keys.textOf(row))} in ${place(slice, row)} ${problem}`);
 }
 
-function shown(key: string): string {
+export function shown(key: string): string {
   return JSON.stringify(key.slice(0, SHOWN_KEY_LENGTH_MAX));
 }
 

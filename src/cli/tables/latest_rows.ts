@@ -71,11 +71,9 @@ export class LatestRows {
     this.#greatest[key] = values.isNull(index) ? ABSENT : this.#values.add(values, index);
   }
 
-  /** Returns a byte for each row of the table, which is 1 if the row is kept. */
-  keptRows(rowCount: number): Uint8Array {
-    const kept = new Uint8Array(rowCount);
-    for (const row of this.#lastRows.subarray(0, this.#keyCount)) kept[row] = 1;
-    return kept;
+  /** The row that is kept for each key. */
+  get keptRows(): Float64Array {
+    return this.#lastRows.subarray(0, this.#keyCount);
   }
 
   #addKey(): void {

@@ -61,11 +61,26 @@ export class NodeLink {
     return counts;
   }
 
+  /** Stores the batch's one column as the keys' strings. */
+  async setStrings({ keys, columns: [values] }: RowBatch): Promise<void> {
+    this.#commands.clear();
+    for (let row = 0; row < keys.count; row++) {
+      addCommand(this.#commands, ["SET", keys.bytesOf(row), values.bytesOf(row)]);
+    }
+    await this.#send("SET");
+  }
+
+  /** Returns the keys' strings. */
+  async getStrings(batch: RowBatch): Promise<(Uint8Array | null)[]> {
+    const keys = Array.from({ length: batch.count }, (_, row) => batch.keys.bytesOf(row));
+    return await this.ask(["MGET", ...keys]) as (Uint8Array | null)[];
+  }
+
   /** Sends a command that is safe to repeat. Throws an ErrorReply. */
-  ask(command: readonly string[]): Promise<RawReply> {
+  ask(command: Words): Promise<RawReply> {
     this.#commands.clear();
     addCommand(this.#commands, command);
-    return this.#send(command[0]);
+    return this.#send(command[0] as string);
   }
 
   /** Sends the command `name` for each key. `onReply` finds each reply in `connection.replies`. */

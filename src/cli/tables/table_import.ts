@@ -12,12 +12,10 @@ import { RowComparison } from "./row_comparison.ts";
 import { RowSource } from "./row_source.ts";
 import { RowWriter } from "./row_writer.ts";
 import { StaleRows } from "./stale_rows.ts";
+import { columnLines, latestLines } from "./summary_lines.ts";
 import { Table } from "./table.ts";
 import type { TableOptions } from "./table_options.ts";
 import { TableTarget } from "./table_target.ts";
-
-/** Wider names do not push the other columns' types aside. */
-const NAME_COLUMNS_MAX = 40;
 
 /** What was done with the rows, and further lines for the summary. */
 interface Outcome {
@@ -115,26 +113,15 @@ async function verify(
 }
 
 function describeColumns({ table, fields, nullCounts }: RowSource): string[] {
-  // A name may hold control characters.
-  const names = fields.map((name) => JSON.stringify(name).slice(1, -1));
-  const width = Math.min(NAME_COLUMNS_MAX, Math.max(...names.map((name) => name.length)));
-  return fields.map((field, i) => {
+  return columnLines(fields.map((field, i) => {
     const rounding = table.roundedColumns.has(field) ? ", rounded to float32" : "";
-    const nulls = counted(nullCounts[i], "null");
-    return `${names[i].padEnd(width)}  ${table.typeNameOf(field)}${rounding}, ${nulls}`;
-  });
+    return [field, `${table.typeNameOf(field)}${rounding}, ${counted(nullCounts[i], "null")}`];
+  }));
 }
 
 function describeKeys({ table, keys, rowCount }: RowSource): string[] {
   const lines = keys.all.blocks.slice(0, 1)
     .map((block) => `the first key is ${JSON.stringify(block.textOf(0))}`);
-  if (keys.keptRows !== null) {
-    lines.push(`--latest left out ${counted(table.rowCount - rowCount, "row")}`);
-  }
-  if (keys.tieCount > 0) {
-    lines.push(
-      `${counted(keys.tieCount, "key")} had several latest rows, of which the last counts`,
-    );
-  }
-  return lines;
+  if (keys.keptRows === null) return lines;
+  return [...lines, ...latestLines(table.rowCount - rowCount, keys.tieCount)];
 }

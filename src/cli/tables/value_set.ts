@@ -77,7 +77,7 @@ export class ValueSet {
 }
 
 /** FNV-1a, whose high bits are folded into the low ones that choose the slot. */
-function hashOf(cells: Cells, index: number): number {
+export function hashOf(cells: Cells, index: number): number {
   const { bytes } = cells;
   const end = cells.endOf(index);
   let hash = 0x811c9dc5 | 0;

@@ -5,9 +5,10 @@ import type { CommandContext } from "./context.ts";
 
 /**
  * Creates a bulk deletion that yields to other clients. It stops if the WAL fails or the node stops
- * being the primary, and `writeFailure()` then returns the reason.
+ * being the primary, and `writeFailure()` then returns the reason. `beforeStep` runs between finding
+ * some keys and deleting them.
  */
-export function createBulkDelete(c: CommandContext): BulkDelete {
+export function createBulkDelete(c: CommandContext, beforeStep?: () => void): BulkDelete {
   const { store, services, runners } = c, { clock } = runners;
   return new BulkDelete({
     store,
@@ -18,7 +19,10 @@ export function createBulkDelete(c: CommandContext): BulkDelete {
       await runners.whenWritable();
       services.reportAlive();
     },
-    mayContinue: () => writeFailure(c) === null,
+    mayContinue() {
+      beforeStep?.();
+      return writeFailure(c) === null;
+    },
   });
 }
 

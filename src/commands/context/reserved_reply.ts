@@ -4,12 +4,15 @@ import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { CommandContext, Finish } from "./context.ts";
 import type { ReplyMemory, Reservation } from "./reply_memory.ts";
 
+/** The parts of the context that a reply needs. They stay valid while its command yields. */
+export type ReplyOwner = Pick<CommandContext, "runners" | "session" | "isInTransaction">;
+
 export abstract class ReservedReply {
   readonly #memory: ReplyMemory;
   readonly #reservation: Reservation;
 
   /** `argumentBytes` is the memory of the command's copy of its arguments. */
-  constructor({ runners, session, isInTransaction }: CommandContext, argumentBytes: number) {
+  constructor({ runners, session, isInTransaction }: ReplyOwner, argumentBytes: number) {
     const free = (): void => this.free();
     this.#memory = runners.replyMemory;
     this.#reservation = this.#memory.open(session, !isInTransaction, argumentBytes, free);

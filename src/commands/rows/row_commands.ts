@@ -2,6 +2,7 @@
 import { HALF_CLOSED_WAIT_MS } from "../../limits.ts";
 import { CROSS_SLOT, TRY_AGAIN } from "../../protocol/error_replies.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
+import type { Names } from "../../store/store.ts";
 import type { Client } from "../cluster/client_view.ts";
 import { movedAwayError } from "../cluster/slot_owner.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -51,7 +52,11 @@ function parseValues(c: CommandContext): RowRead | string {
 
 function run(c: CommandContext, read: RowRead | string): void {
   if (typeof read === "string") return c.reply.error(read);
-  const work = read.output.build(readRows(c, read));
+  runRead(c, read.output.build(readRows(c, read)), read.call.keys);
+}
+
+/** Runs a read of these keys in time slices, and replies with its result. */
+export function runRead(c: CommandContext, work: WaitingWork<Finish>, keys: Names): void {
   if (finishInFirstSlice(c, work, SLICE_MS)) return;
   const { session, services: { messages: { tracking } } } = c;
   const isCached = session.tracking?.notesReads || session.tracking?.isBroadcast;
@@ -59,7 +64,7 @@ function run(c: CommandContext, read: RowRead | string): void {
     finish(reply);
     if (!isCached) return;
     // The invalidation for a key that has changed meanwhile precedes the reply, so it is sent again.
-    const { view, starts, ends } = read.call.keys;
+    const { view, starts, ends } = keys;
     for (let i = 0; i < starts.length; i++) tracking.confirmRead(session, view, starts[i], ends[i]);
   });
   c.wait = Wait.forReply(QUERY, finished);

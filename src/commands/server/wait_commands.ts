@@ -54,7 +54,9 @@ function waitaof(c: CommandContext): void {
   wait.onTimeout = replySynced(false);
   wait.limit(timeoutMs);
   // Use a microtask, because the batch publishes its last WAL record only when it ends.
-  queueMicrotask(() => endWhenSynced(wait, ring, local === 1));
+  queueMicrotask(async () => {
+    wait.end(replySynced(await isSynced(ring, local === 1, () => wait.isOver)));
+  });
 }
 
 function replySynced(isSynced: boolean): Finish {
@@ -62,17 +64,22 @@ function replySynced(isSynced: boolean): Finish {
 }
 
 /**
- * Replies whether everything written so far is on disk. If `waitsForFsync`, requests an fsync and
- * waits for it.
+ * Returns whether everything written so far is on disk. If `waitsForFsync`, requests an fsync and
+ * waits for it until the wait `isOver()`.
  */
-async function endWhenSynced(wait: Wait, ring: Ring, waitsForFsync: boolean): Promise<void> {
-  const { tail, failures } = ring, isIntact = () => !ring.isFailed && ring.failures === failures;
+export async function isSynced(
+  ring: Ring,
+  waitsForFsync: boolean,
+  isOver: () => boolean,
+): Promise<boolean> {
+  const { tail, failures } = ring;
+  const isIntact = (): boolean => !ring.isFailed && ring.failures === failures;
   if (waitsForFsync && !ring.isSynced(tail)) ring.request(REQUEST_SYNC);
   for (let seen = ring.synced; isIntact() && !ring.isSynced(tail); seen = ring.synced) {
-    if (!waitsForFsync || wait.isOver) return wait.end(replySynced(false));
+    if (!waitsForFsync || isOver()) return false;
     await ring.syncedChanged(seen, POLL_MS);
   }
-  wait.end(replySynced(isIntact()));
+  return isIntact();
 }
 
 export const WAIT_COMMANDS = defineCommands("generic", [

@@ -31,7 +31,7 @@ import { UNBLOCKING } from "../entry_path.ts";
 import { NestedCall } from "../nested_call.ts";
 import type { HeldCommands } from "../held_commands.ts";
 import { HeldShards } from "../held_shards.ts";
-import { loadArguments } from "../loaded_arguments.ts";
+import { loadArguments } from "../../commands/context/loaded_arguments.ts";
 import { copyReply } from "./copied_reply.ts";
 import { decodeServed, encodeServed, ServedReplies, type ServedReply } from "./served_replies.ts";
 import { StandInSession } from "./stand_in_session.ts";

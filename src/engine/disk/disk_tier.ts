@@ -4,6 +4,7 @@
 // beforehand, and any other value is read while the thread blocks. A key is evicted only if its
 // value is lost, not if the disk is slow.
 
+import { evictionClassOf, PROTECTED_KEY } from "../../config/eviction_classes.ts";
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
 import { DISK, Wait } from "../../commands/context/wait.ts";
@@ -93,7 +94,7 @@ export class DiskTier implements DiskActions {
   mayShareReference(toIndex: number): boolean {
     const c = this.#context, { start, end } = c.key(toIndex);
     return diskReferences.positionOf(c.shard, c.ref) >= c.store.disk.planned &&
-      c.services.settings.cacheRules.find(c.batch.bytes, start, end)?.evicts !== false;
+      evictionClassOf(c.services.settings.cacheRules, c.batch.bytes, start, end) !== PROTECTED_KEY;
   }
 
   // ---- the life of copies -----------------------------------------------------------------------

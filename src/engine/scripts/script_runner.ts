@@ -4,6 +4,7 @@
 // checked before its first write. From then on it runs to its end: it may overdraw `maxmemory`, and
 // only the hard time limit stops it.
 import { JSON_HANDLERS } from "../../commands/json/json_commands.ts";
+import { TABLE_HANDLERS } from "../../commands/tables/table_commands.ts";
 import * as errors from "../../protocol/error_replies.ts";
 import type { Command } from "../../commands/command.ts";
 import type {
@@ -126,7 +127,12 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Loads the interpreter. Returns null if it is ready. */
   prepare(): Promise<void> | null {
     if (this.#createInterpreter !== null) return null;
-    const parts = Promise.all([loadLuaModule(), importInterpreter(), JSON_HANDLERS.load()]);
+    const parts = Promise.all([
+      loadLuaModule(),
+      importInterpreter(),
+      JSON_HANDLERS.load(),
+      TABLE_HANDLERS.load(),
+    ]);
     return parts.then(([module, { Interpreter }]) => {
       this.#createInterpreter = () => new Interpreter(module, this);
     });

@@ -75,7 +75,7 @@ export function contest(
     const hash = leaveWindow(shard);
     countUse(shard, hash);
     const slot = slotOfHash(shard, hash);
-    if (slot === 0 || isExempt?.(shard, buckets[slot + L.BUCKET_REFS])) continue;
+    if (slot === 0 || isExempt(shard, buckets[slot + L.BUCKET_REFS])) continue;
     if (slot === victim) return victim;
     if (estimateUses(shard, hash) > estimateUses(shard, buckets[victim])) {
       state.noteAdmitted();

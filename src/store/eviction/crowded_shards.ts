@@ -115,7 +115,7 @@ export class CrowdedShards {
   }
 
   #add(sample: Sample, shard: Shard, ref: number, slot: number): void {
-    if (this.#choice.isExempt?.(shard, ref)) return;
+    if (this.#choice.isExempt(shard, ref)) return;
     const rank = this.#rankOf(shard, ref, shard.clocks[clockOf(slot)]);
     sample.size++;
     if (rank === sample.rank) sample.ties++;

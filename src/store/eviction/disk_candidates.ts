@@ -127,13 +127,13 @@ export function findCandidate(disk: DiskState, candidate: DiskCandidate): number
  * Returns a test for the keys that the evictor should skip: those that `covers` exempts, and those
  * that `disk.victims` currently excludes. Keys on disk compete with other keys that cannot move.
  */
-export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest | null): ExemptionTest {
+export function exemptionWithDisk(disk: DiskState, covers: ExemptionTest): ExemptionTest {
   return (shard, ref) => {
     const { victims } = disk;
     const isPassed = isCandidate(disk, shard, ref)
       ? victims === NO_CANDIDATES
       : victims === ONLY_CANDIDATES || isOnDisk(shard, ref) && !hasManyKeysOnDisk(disk, shard);
-    return isPassed || covers !== null && covers(shard, ref);
+    return isPassed || covers(shard, ref);
   };
 }
 

@@ -60,13 +60,13 @@ class ShardSample {
   /** Reads the next keys. Earlier ones keep `weight` of their influence. */
   #sample(weight: number): void {
     const shard = this.#shard;
-    const isExempt = exemptionOf(this.#policy, shard.rules);
+    const isExempt = exemptionOf(this.#policy);
     // A replica's counts may be those of other rules. All its keys then count as candidates.
     const countsAll = needsRecount(shard);
     let keys = 0;
     let bytes = 0;
     const add = (ref: number): void => {
-      const isEvictable = !isExempt?.(shard, ref);
+      const isEvictable = !isExempt(shard, ref);
       if (isEvictable) bytes += Math.max(0, entryBytes(shard, ref)) || 0;
       if (isEvictable || countsAll) keys++;
     };

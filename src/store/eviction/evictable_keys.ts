@@ -3,7 +3,6 @@
 // Each shard counts the keys that each kind of policy evicts or exempts, and marks the buckets of the
 // former (`bucket_marks.ts`). It stores the ID of the rules that both are valid for. A thread that
 // has different rules invalidates them when it changes a key, and the evictor then counts again.
-import type { CacheRules } from "../../config/cache_rules.ts";
 import {
   evictionClassOf,
   isCacheClass,
@@ -22,20 +21,23 @@ const INVALID_ID = -1;
 
 export type ExemptionTest = (shard: Shard, ref: number) => boolean;
 
-/** Returns the test for the keys that must not be evicted, or null if all may be. */
-export function exemptionOf(policy: number, rules: CacheRules): ExemptionTest | null {
+/** Returns the test for the keys that must not be evicted. */
+export function exemptionOf(policy: number): ExemptionTest {
   if (policy === NO_EVICTION) return isUndeclared;
-  if (!isAllKeys(policy)) return isLasting;
-  return rules.protectsKeys ? isProtected : null;
+  return isAllKeys(policy) ? isProtected : isLasting;
 }
 
 export function isProtected(shard: Shard, ref: number): boolean {
-  return shard.rules.protectsKeys && classOfRecord(shard, ref) === PROTECTED_KEY;
+  return mayHaveProtectedKeys(shard) && classOfRecord(shard, ref) === PROTECTED_KEY;
+}
+
+function mayHaveProtectedKeys(shard: Shard): boolean {
+  return shard.words[L.PROTECTED_KEYS] !== 0 || needsRecount(shard);
 }
 
 function isLasting(shard: Shard, ref: number): boolean {
   const hasTtl = expiresAtMsOf(shard, ref) !== 0;
-  if (hasTtl && !shard.rules.protectsKeys) return false;
+  if (hasTtl && !mayHaveProtectedKeys(shard)) return false;
   return isLastingClass(classOfRecord(shard, ref), hasTtl);
 }
 

@@ -61,9 +61,9 @@ export class EvictableMemory {
    * not be evicted.
    */
   covers(bytes: number, policy: number, kept: readonly number[]): boolean {
-    const shards = this.#shards, { account, rules } = shards[0];
+    const shards = this.#shards;
+    const { account, rules } = shards[0];
     if (bytes > account.ceilingBytes) return false;
-    if (exemptionOf(policy, rules) === null) return true;
     // A short value can reuse the slot of any evicted key of its size.
     const isShort = bytes <= L.PLAIN_VALUE_BYTES_MAX;
     if (isShort && this.hasCandidates(policy)) return true;
@@ -97,7 +97,7 @@ export class EvictableMemory {
     policy: number,
     kept: ReadonlySet<number>,
   ): Pick<Shortfall, "evictableBytes" | "keptBytes"> | null {
-    const isExempt = exemptionOf(policy, this.#shards[0].rules)!;
+    const isExempt = exemptionOf(policy);
     let evictableBytes = 0, keptBytes = 0;
     for (const shard of this.#shards) {
       const count = shard.words[L.BUCKETS];

@@ -302,12 +302,12 @@ export class Evictor {
    * stay if they are within their share of memory, and too small to free `missingBytes`.
    */
   #lastResortExemption(missingBytes: number): Choice["isExempt"] {
-    const { shards, account } = this.#store;
-    const covers = exemptionOf(this.#choice.policy, shards[0].rules);
+    const { account } = this.#store;
+    const covers = exemptionOf(this.#choice.policy);
     const { keyBytes } = this.#store.diskTotals();
     const usefulBytes = Math.min(missingBytes, account.limitBytes * DISK_KEYS_FRACTION_MAX);
     if (keyBytes === 0 || keyBytes >= usefulBytes) return covers;
-    return (shard, ref) => isOnDisk(shard, ref) || covers !== null && covers(shard, ref);
+    return (shard, ref) => isOnDisk(shard, ref) || covers(shard, ref);
   }
 
   beginTransaction(): void {

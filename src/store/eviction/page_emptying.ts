@@ -78,9 +78,9 @@ export function emptyPage(store: EvictableStore, victims: ShardEvictor, shard: S
   if (freePending(shard, PARTS_PER_LOCK)) return 1;
   const { isExempt, policy } = victims.choice;
   // The disk cache's exemptions change from one moment to the next.
-  if (isExempt !== null && (store.disk.isOn || candidateCount(shard, policy) === 0)) return 0;
-  const isKept = (slot: number): boolean => isExempt!(shard, shard.buckets[slot + L.BUCKET_REFS]);
-  const hasExemptKeys = isExempt !== null && mayHaveExemptKeys(shard, policy);
+  if (store.disk.isOn || candidateCount(shard, policy) === 0) return 0;
+  const isKept = (slot: number): boolean => isExempt(shard, shard.buckets[slot + L.BUCKET_REFS]);
+  const hasExemptKeys = mayHaveExemptKeys(shard, policy);
   const page = choosePageToEmpty(
     shard,
     (page) => hasExemptKeys && keySlotsOf(store, shard, page).some(isKept),

@@ -22,6 +22,7 @@ import { VICTIM_TICK } from "./eviction_state.ts";
 import {
   candidateCount,
   exemptionOf,
+  isProtected,
   mayHaveExemptKeys,
   needsRecount,
   recountEvictable,
@@ -74,7 +75,7 @@ export class ShardEvictor {
     nowMs: 0,
     tick: 0,
     stamp: 0,
-    isExempt: null,
+    isExempt: isProtected,
   };
   /** The result of the last prefetch, stored so that the compiler keeps the load. */
   loaded = 0;
@@ -89,17 +90,15 @@ export class ShardEvictor {
 
   /** Exempts the keys that the policy or the cache rules keep, and those that the disk cache should keep. */
   resetExemption(): void {
-    const { shards, disk } = this.#store;
-    const covers = exemptionOf(this.choice.policy, shards[0].rules);
+    const { disk } = this.#store;
+    const covers = exemptionOf(this.choice.policy);
     this.choice.isExempt = disk.isOn ? exemptionWithDisk(disk, covers) : covers;
   }
 
   /** Whether the policy, a cache rule or the disk cache may forbid evicting some keys. */
   get hasUnevictableKeys(): boolean {
     const { shards, disk } = this.#store;
-    const { isExempt, policy } = this.choice;
-    return isExempt !== null &&
-      (disk.isOn || shards.some((shard) => mayHaveExemptKeys(shard, policy)));
+    return disk.isOn || shards.some((shard) => mayHaveExemptKeys(shard, this.choice.policy));
   }
 
   /** Whether nearly any key of the shard may be evicted. */
@@ -109,8 +108,7 @@ export class ShardEvictor {
 
   /** Returns 0 with a disk cache, whose exemptions have no count. */
   #evictableShare(shard: Shard): number {
-    const { isExempt, policy } = this.choice;
-    if (isExempt === null) return 1;
+    const { policy } = this.choice;
     if (this.#store.disk.isOn) return 0;
     const entries = shard.words[L.ENTRIES];
     return entries === 0 ? 1 : candidateCount(shard, policy) / entries;
@@ -265,7 +263,7 @@ export class ShardEvictor {
     const { isExempt, nowMs } = this.choice;
     // The victim may have been chosen before another thread flushed its database.
     if (isFlushed(shard, shard.buckets[slot], ref)) return false;
-    if (isExempt !== null && !isExpired(shard, ref, nowMs) && isExempt(shard, ref)) return false;
+    if (isExempt(shard, ref) && !isExpired(shard, ref, nowMs)) return false;
     return releaseBacked(this.#store.disk, shard, slot) || this.#evictSlot(shard, slot, null);
   }
 

@@ -66,8 +66,8 @@ export interface Choice {
   tick: number;
   /** The result of `accessStamp()` for that tick. */
   stamp: number;
-  /** Tests whether a key is exempt from eviction. Null if no key is. */
-  isExempt: ExemptionTest | null;
+  /** Tests whether a key is exempt from eviction. */
+  isExempt: ExemptionTest;
 }
 
 /** Returns a key's rank under `volatile-ttl`. The highest rank is evicted first. */
@@ -87,13 +87,13 @@ export function chooseVictim(
 ): number {
   const { words, buckets, clocks } = shard, { policy, stamp, nowMs, isExempt } = choice;
   const marks = marksOf(shard, policy);
-  if (isExempt !== null && candidateCount(shard, policy) === 0) return 0;
+  if (candidateCount(shard, policy) === 0) return 0;
   if (policy === VOLATILE_TTL) {
     const soonest = chooseSoonest(shard);
     // Fall back to sampling if that key must stay, or the expiry index found only hash fields.
     if (
       soonest !== 0 && !spared.includes(buckets[soonest]) &&
-      !isExempt?.(shard, buckets[soonest + L.BUCKET_REFS])
+      !isExempt(shard, buckets[soonest + L.BUCKET_REFS])
     ) return soonest;
   }
   const isSegmented = clockKindOf(policy, choice.isAdmitting) === BY_SEGMENT;
@@ -102,13 +102,11 @@ export function chooseVictim(
   if (policy === ALLKEYS_SIEVE) {
     const slot = chooseBySieve(shard, state, choice.tick, isExempt);
     // SIEVE's hand may have passed only exempt keys. In that case, fall back to sampling.
-    if (slot !== 0 || isExempt === null) return slot;
+    if (slot !== 0) return slot;
   }
   // The shard has an evictable key, so keep searching past any number of exempt keys.
-  const chainsUntilFirst = mayHaveExemptKeys(shard, policy) && isExempt !== null
+  const chainsUntilFirst = mayHaveExemptKeys(shard, policy)
     ? count
-    : isExempt === null
-    ? CHAINS_MAX
     : Math.min(count, CHAINS_WITH_DISK_MAX);
   let bucket = isRandom ? nextRandom() % count : state[HAND];
   let best = 0, bestScore = -Infinity, seen = 0;
@@ -131,7 +129,7 @@ export function chooseVictim(
       for (let position = 0; position < L.BUCKET_SLOTS; position++) {
         const ref = buckets[base + position + L.BUCKET_REFS];
         if (ref === 0) break;
-        if (isExempt !== null && isExempt(shard, ref)) continue;
+        if (isExempt(shard, ref)) continue;
         let score: number;
         if (marks !== null && isExpired(shard, ref, nowMs)) score = Infinity;
         else if (isRandom) score = nextRandom();

@@ -113,7 +113,7 @@ export class VictimPool {
     const marks = marksOf(shard, policy);
     const sizeMax = this.size + candidateCount(shard, policy);
     const list = (ref: number, hash: number, slot: number): void => {
-      if (isExempt?.(shard, ref)) return;
+      if (isExempt(shard, ref)) return;
       const clock = shard.clocks[clockOf(slot)];
       const age = this.#ageOf(clock);
       const rank = this.#rankOf(shard, ref, clock, age);

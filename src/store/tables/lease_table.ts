@@ -76,6 +76,7 @@ const EVENTS_KEEPING_VALUE: ReadonlySet<ChangeEvent> = new Set<ChangeEvent>([
   "expire",
   "expired",
   "persist",
+  "table.change",
 ]);
 
 /** A key with its hash and the store's number for its database. */

@@ -36,6 +36,7 @@ import { createMessagesMemory } from "../../../src/pubsub/messages_memory.ts";
 import { parseConfig } from "./parsed_config.ts";
 import { JSON_HANDLERS } from "../../../src/commands/json/json_commands.ts";
 import { SEARCH_HANDLERS } from "../../../src/commands/search/search_commands.ts";
+import { TABLE_HANDLERS } from "../../../src/commands/tables/table_commands.ts";
 import { createIndexMemory } from "../../../src/search/memory/index_memory.ts";
 import { Searches } from "../../../src/search/searches.ts";
 import type { SharedClusterState } from "../../../src/process/shared_cluster_state.ts";
@@ -53,7 +54,9 @@ import { READ_BUFFER_BYTES_FULL_MAX } from "../../../src/server/tcp/read_buffer.
 import type { DiskOptions } from "../../../src/store/tables/disk_state.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
-await keepingMessages(Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load()]));
+await keepingMessages(
+  Promise.all([JSON_HANDLERS.load(), SEARCH_HANDLERS.load(), TABLE_HANDLERS.load()]),
+);
 
 /**
  * A worker loses the messages that arrive during a top-level await, before its module has set a

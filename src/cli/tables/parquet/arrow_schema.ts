@@ -14,6 +14,7 @@ import {
   FLOAT64,
   INTEGER,
   STRING,
+  TIME,
   TIMESTAMP,
   unsupported,
   UUID,
@@ -25,7 +26,7 @@ const CONTINUATION = 0xff;
 const MESSAGE = { headerType: 1, header: 2 } as const;
 const SCHEMA_HEADER = 1;
 const SCHEMA = { fields: 1 } as const;
-const FIELD = { name: 0, typeId: 2, type: 3, metadata: 6 } as const;
+const FIELD = { name: 0, typeId: 2, type: 3, children: 5, metadata: 6 } as const;
 const PAIR = { key: 0, value: 1 } as const;
 const MILLISECONDS = 1;
 const DIGITS_PER_UNIT = 3;
@@ -37,20 +38,30 @@ const TYPES: Readonly<Record<number, (details: FlatTable) => ColumnType>> = {
   4: () => BYTES,
   5: () => STRING,
   6: () => BOOLEAN,
-  7: (details) => ({ ...DECIMAL, digits: details.int32(1) }),
+  7: (details) => ({ ...DECIMAL, digits: details.int32(1), precision: details.int32(0) }),
   8: (details) => details.byte(0, MILLISECONDS) === MILLISECONDS ? { ...DATE, digits: 3 } : DATE,
-  9: () => unsupported("time"),
-  10: (details) => ({ ...TIMESTAMP, digits: digitsOf(details, 0), hasZone: !!details.text(1) }),
+  9: () => TIME,
+  10: (details) => {
+    const zone = details.text(1);
+    return { ...TIMESTAMP, digits: digitsOf(details, 0), hasZone: !!zone, ...zone && { zone } };
+  },
   11: () => unsupported("interval"),
   15: () => BYTES,
   18: (details) => ({ ...DURATION, digits: digitsOf(details, MILLISECONDS) }),
-  19: () => BYTES,
-  20: () => STRING,
+  19: () => ({ ...BYTES, form: "large" }),
+  20: () => ({ ...STRING, form: "large" }),
   23: () => BYTES,
   24: () => STRING,
 };
 
-/** Returns the type of each column that is not nested. Throws if the message is corrupt. */
+const LIST = unsupported("list");
+const LISTS: Readonly<Record<number, ColumnType>> = {
+  12: LIST,
+  16: { ...LIST, form: "fixed" },
+  21: { ...LIST, form: "large" },
+};
+
+/** Returns the type of each column of single values or of lists. Throws if the message is corrupt. */
 export function arrowTypes(base64: string): Map<string, ColumnType> {
   const bytes = Uint8Array.fromBase64(base64);
   const hasContinuation = bytes.subarray(0, 4).every((byte) => byte === CONTINUATION);
@@ -58,10 +69,21 @@ export function arrowTypes(base64: string): Map<string, ColumnType> {
   if (message.byte(MESSAGE.headerType) !== SCHEMA_HEADER) throw new Error("it is no schema");
   const types = new Map<string, ColumnType>();
   for (const field of message.table(MESSAGE.header).tables(SCHEMA.fields)) {
-    const type = extensionOf(field) ?? TYPES[field.byte(FIELD.typeId)]?.(field.table(FIELD.type));
+    const type = listTypeOf(field) ?? singleTypeOf(field);
     if (type !== undefined) types.set(field.text(FIELD.name), type);
   }
   return types;
+}
+
+function singleTypeOf(field: FlatTable): ColumnType | undefined {
+  return extensionOf(field) ?? TYPES[field.byte(FIELD.typeId)]?.(field.table(FIELD.type));
+}
+
+function listTypeOf(field: FlatTable): ColumnType | undefined {
+  const list = LISTS[field.byte(FIELD.typeId)];
+  const [child] = list === undefined ? [] : field.tables(FIELD.children);
+  const element = child && singleTypeOf(child);
+  return element === undefined ? list : { ...list, element };
 }
 
 /** An extension gives its values another meaning, as pandas' periods do to integers. */

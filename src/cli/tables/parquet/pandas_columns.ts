@@ -15,6 +15,7 @@ import {
   INTEGER,
   type Page,
   STRING,
+  TIME,
   TIMESTAMP,
   unsupported,
 } from "../column.ts";
@@ -60,7 +61,7 @@ const TYPES: ReadonlyMap<string, ColumnType> = new Map([
   ["date", DATE],
   ["datetime", { ...TIMESTAMP, hasZone: false }],
   ["datetimetz", { ...TIMESTAMP, hasZone: true }],
-  ["time", unsupported("time")],
+  ["time", TIME],
 ]);
 
 /** Returns whether pandas or Dask has made up this name for an index. */

@@ -16,6 +16,7 @@ import {
   INTEGER,
   ONLY_NULLS,
   STRING,
+  TIME,
   TIMESTAMP,
   unsupported,
   UUID,
@@ -56,6 +57,13 @@ const PHYSICAL_TYPES: Readonly<Record<string, ValueType>> = {
 export function valueTypeOf(element: SchemaElement, declared?: ColumnType): ValueType {
   const stored = storedTypeOf(element);
   if (declared === undefined) return stored;
+  if (stored.name === declared.name) {
+    const { zone, form } = declared;
+    const isInstant = zone !== undefined && stored.hasZone !== false;
+    if (isInstant || form !== undefined) {
+      return { ...stored, ...isInstant ? { zone } : { form: form! } };
+    }
+  }
   if (stored.name === BYTES.name) return fixedBytesAs(declared, element.type_length) ?? stored;
   // fastparquet annotates a duration as a time of day, in microseconds whatever its unit was.
   if (declared.name === DURATION.name && element.converted_type === "TIME_MICROS") {
@@ -66,6 +74,15 @@ export function valueTypeOf(element: SchemaElement, declared?: ColumnType): Valu
   return declared.digits !== undefined && declared.name !== DECIMAL.name ? ticks(declared) : stored;
 }
 
+/** Returns the type that leaves a leaf's integers or booleans as they are, and their width. */
+export function storedIntegersOf({ type }: SchemaElement): ValueType & { bytes: number } | null {
+  if (type !== "INT32" && type !== "INT64" && type !== "BOOLEAN") return null;
+  const format = type === "INT64" ? type : "INT32";
+  const encode = (values: DecodedArray): Cells =>
+    Cells.sharing(format, Array.isArray(values) ? new Int32Array(values) : values);
+  return { ...INTEGER, format, encode, bytes: type === "INT64" ? 8 : 4 };
+}
+
 /** Older files have only a converted type. */
 function storedTypeOf(element: SchemaElement): ValueType {
   const { type: physical = "unknown", logical_type: logical } = element;
@@ -73,11 +90,12 @@ function storedTypeOf(element: SchemaElement): ValueType {
     const hasZone = logical.isAdjustedToUTC;
     return ticks({ ...TIMESTAMP, digits: UNIT_DIGITS[logical.unit], hasZone });
   }
-  if (logical?.type === "DECIMAL") return decimals(logical.scale);
+  if (logical?.type === "TIME") return ticks({ ...TIME, digits: UNIT_DIGITS[logical.unit] });
+  if (logical?.type === "DECIMAL") return decimals(logical.scale, logical.precision);
   if (logical?.type === "INTEGER") return integers(logical.bitWidth, logical.isSigned);
   const annotation: string | undefined = logical?.type ?? element.converted_type;
   if (annotation === undefined) return PHYSICAL_TYPES[physical] ?? refused(physical);
-  if (annotation === "DECIMAL") return decimals(element.scale ?? 0);
+  if (annotation === "DECIMAL") return decimals(element.scale ?? 0, element.precision);
   const [, unsigned, bits] = /^(U?)INT_(\d+)$/.exec(annotation) ?? [];
   if (bits !== undefined) return integers(Number(bits), unsigned === "");
   return ANNOTATED_TYPES[annotation] ?? refused(annotation);
@@ -126,6 +144,8 @@ const ANNOTATED_TYPES: Readonly<Record<string, ValueType>> = {
     encode: (days) =>
       integerCells(new Float64Array(days as Int32Array).map((day) => day * SECONDS_PER_DAY), WHOLE),
   },
+  TIME_MILLIS: ticks({ ...TIME, digits: UNIT_DIGITS.MILLIS }),
+  TIME_MICROS: ticks({ ...TIME, digits: UNIT_DIGITS.MICROS }),
   TIMESTAMP_MILLIS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MILLIS }),
   TIMESTAMP_MICROS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MICROS }),
   FLOAT16: {
@@ -148,12 +168,13 @@ function ticks(
   return { ...type, encode: (values) => integerCells(ticksOf(values), scale) };
 }
 
-function decimals(digits: number): ValueType {
+function decimals(digits: number, precision?: number): ValueType {
   if (!(digits >= 0 && digits <= SCALE_MAX)) return refused(`decimal with a scale of ${digits}`);
   const scale: Scale = { digits, isTrimmed: false };
   return {
     ...DECIMAL,
     digits,
+    ...precision && { precision },
     encode: (values) =>
       integerCells(Array.isArray(values) ? values.map(signedInteger) : values, scale),
   };

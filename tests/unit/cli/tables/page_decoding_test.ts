@@ -8,7 +8,8 @@ import {
 } from "../../../../src/cli/tables/parquet/lz4_blocks.ts";
 import { valueReader } from "../../../../src/cli/tables/parquet/page_values.ts";
 import { valueTypeOf } from "../../../../src/cli/tables/parquet/value_types.ts";
-import { vectorPages } from "../../../../src/cli/tables/parquet/vector_pages.ts";
+import { listPages } from "../../../../src/cli/tables/parquet/list_pages.ts";
+import { OpenVector } from "../../../../src/cli/tables/open_vector.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 /** Returns a block with the literals, a match that repeats the last 20 times, and a final 7. */
@@ -76,7 +77,7 @@ Deno.test("a string must be UTF-8", () => {
   assert.throws(() => type.encode([Uint8Array.of(0xc3), Uint8Array.of(0xa9)]), /not valid UTF-8/);
 });
 
-Deno.test("vectorPages() refuses a list that is both empty and continued", () => {
+Deno.test("listPages() refuses a list that is both empty and continued", () => {
   for (const levels of [[1, 2], [2, 1]]) {
     const page = {
       cells: Cells.ofFloats(Float32Array.of(1, 2)),
@@ -84,6 +85,6 @@ Deno.test("vectorPages() refuses a list that is both empty and continued", () =>
       definitionLevels: Int32Array.from(levels),
       repetitionLevels: Int32Array.of(0, 1),
     };
-    assert.throws(() => [...vectorPages([page], 2)], /belongs to no list/);
+    assert.throws(() => [...listPages([page], 2, new OpenVector())], /belongs to no list/);
   }
 });

@@ -34,7 +34,7 @@ Deno.test("LatestRows orders decimals of different scales exactly", () => {
     list.forEach(([value, scale], row) => rows.add(0, row, integerCells([value], scale), 0));
     const exact = list.map(([value, { digits }]) => value * 10n ** BigInt(22 - digits));
     const greatest = exact.reduce((a, b) => a > b ? a : b);
-    assert.equal(rows.keptRows(list.length).indexOf(1), exact.lastIndexOf(greatest));
+    assert.equal(rows.keptRows[0], exact.lastIndexOf(greatest));
   }));
 });
 

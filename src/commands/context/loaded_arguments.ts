@@ -1,7 +1,7 @@
 // Loads saved arguments into the context as if a client had just sent them.
-import type { CommandContext } from "../commands/context/context.ts";
-import { WORD_PADDING_BYTES } from "../limits.ts";
-import { type RequestBatch, STYLE_RESP } from "../protocol/request_batch.ts";
+import type { CommandContext } from "./context.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
+import { type RequestBatch, STYLE_RESP } from "../../protocol/request_batch.ts";
 
 /** Makes `args`, which start with the name, the only command of `batch`. Does not hash the keys. */
 export function loadArguments(
@@ -9,6 +9,13 @@ export function loadArguments(
   batch: RequestBatch,
   args: readonly Uint8Array[],
 ): void {
+  c.batch = fillBatch(batch, args);
+  c.first = 0;
+  c.argCount = args.length;
+}
+
+/** Like `loadArguments()`, for a batch that the engine is going to run. */
+export function fillBatch(batch: RequestBatch, args: readonly Uint8Array[]): RequestBatch {
   const bytes = new Uint8Array(args.reduce((sum, { length }) => sum + length, WORD_PADDING_BYTES));
   batch.reset(bytes, new DataView(bytes.buffer));
   batch.reserveArguments(args.length);
@@ -20,11 +27,10 @@ export function loadArguments(
     batch.argEnd[i] = at;
     batch.argSlot[i] = 0;
   }
-  batch.argCount = batch.commandArg[1] = args.length;
+  batch.argCount = args.length;
+  batch.commandArg[1] = args.length;
   batch.commandArg[0] = 0;
   batch.commandStyle[0] = STYLE_RESP;
   batch.commandCount = 1;
-  c.batch = batch;
-  c.first = 0;
-  c.argCount = args.length;
+  return batch;
 }

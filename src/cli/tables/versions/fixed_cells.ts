@@ -1,0 +1,94 @@
+// Copies a column's values of fixed width into the cells of consecutive rows.
+import { copyExactly } from "../../../bytes/short_copy.ts";
+import {
+  type Cell,
+  NAN_DOUBLE,
+  NAN_SINGLE,
+  NULL_DOUBLE,
+  NULL_SINGLE,
+} from "../../../tables/row_layout.ts";
+import type { WordViews } from "../../../tables/word_buffer.ts";
+import { NULL_INDEX } from "../cells.ts";
+import type { Page } from "../column.ts";
+
+/** Where the cells of the first row start, and the distance between rows, in words. */
+export interface CellRows {
+  readonly words: WordViews;
+  readonly first: number;
+  readonly stride: number;
+}
+
+/** Writes the values `[start, end)` to rows that are zero, and returns the number of nulls. */
+export function writeCells(
+  rows: CellRows,
+  cell: Cell,
+  page: Page,
+  start: number,
+  end: number,
+): number {
+  const { name } = cell.column.type;
+  if (name === "float32") return writeSingles(rows, cell, page, start, end);
+  if (name === "float64") return writeDoubles(rows, cell, page, start, end);
+  const { cells, indexes } = page;
+  const { words: { view, u8 }, first, stride } = rows;
+  let nullCount = 0;
+  for (let i = start; i < end; i++) {
+    const index = indexes === null ? i : indexes[i];
+    const at = 4 * (first + (i - start) * stride);
+    if (index === NULL_INDEX || name === "null") {
+      setNullBit(u8, at, cell);
+      nullCount++;
+    } else copyExactly(cells.view, cells.startOf(index), cell.bytes, view, at + cell.at);
+  }
+  return nullCount;
+}
+
+/** `at` is the offset of the row's first cell. */
+export function setNullBit(u8: Uint8Array, at: number, { nullBit }: Cell): void {
+  u8[at + (nullBit >> 3)] |= 1 << (nullBit & 7);
+}
+
+function writeSingles(rows: CellRows, cell: Cell, page: Page, start: number, end: number): number {
+  const { cells, indexes } = page;
+  const { words: { i32 }, stride } = rows;
+  const { view } = cells;
+  // Converted values follow their lengths.
+  const step = cells.width === 0 ? 8 : 4;
+  const shift = step - 4;
+  let to = rows.first + cell.at / 4 | 0;
+  let nullCount = 0;
+  for (let i = start; i < end; i++) {
+    const index = indexes === null ? i : indexes[i];
+    if (index === NULL_INDEX) {
+      i32[to] = NULL_SINGLE;
+      nullCount++;
+    } else {
+      const bits = view.getInt32(index * step + shift, true);
+      i32[to] = bits === NULL_SINGLE ? NAN_SINGLE : bits;
+    }
+    to += stride;
+  }
+  return nullCount;
+}
+
+function writeDoubles(rows: CellRows, cell: Cell, page: Page, start: number, end: number): number {
+  const { cells, indexes } = page;
+  const { words: { i32 }, stride } = rows;
+  const { view } = cells;
+  let to = rows.first + cell.at / 4 | 0;
+  let nullCount = 0;
+  for (let i = start; i < end; i++) {
+    const index = indexes === null ? i : indexes[i];
+    if (index === NULL_INDEX) {
+      i32[to + 1] = NULL_DOUBLE;
+      nullCount++;
+    } else {
+      const at = cells.startOf(index);
+      const high = view.getInt32(at + 4, true);
+      i32[to] = view.getInt32(at, true);
+      i32[to + 1] = high === NULL_DOUBLE ? NAN_DOUBLE : high;
+    }
+    to += stride;
+  }
+  return nullCount;
+}

@@ -1,0 +1,93 @@
+// Builds a version's pages from its shuffled rows, in the order of their numbers.
+import {
+  BIN_BITS,
+  BINS,
+  FIRST_END,
+  HEADER_WORDS,
+  type PageScheme,
+} from "../../../tables/page_format.ts";
+import type { RowLayout } from "../../../tables/row_layout.ts";
+import { copyWords, WordBuffer } from "../../../tables/word_buffer.ts";
+import { Partition } from "./partition.ts";
+import { PARTITIONS, type Shuffle } from "./shuffle.ts";
+
+/** Shorter pages take more memory for their headers and keys, and longer ones are slower to search. */
+const PAGE_BYTES = 4000;
+
+export interface BuiltPage {
+  readonly number: number;
+  /** They are valid until the next page is built. */
+  readonly bytes: Uint8Array;
+  readonly rowCount: number;
+}
+
+export function pageCountOf({ rowBytes, rowCount }: Shuffle): number {
+  return Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / PAGE_BYTES)));
+}
+
+export function* buildPages(
+  shuffle: Shuffle,
+  layout: RowLayout,
+  scheme: PageScheme,
+): Generator<BuiltPage> {
+  const rows = new Partition(shuffle, layout);
+  const page = new OpenPage(scheme, layout);
+  for (let partition = 0; partition < PARTITIONS; partition++) {
+    const sorted = rows.sort(partition, scheme);
+    let next = page.fill(rows.words, sorted, 0);
+    while (next < sorted.length) {
+      yield page.close();
+      next = page.fill(rows.words, sorted, next);
+    }
+  }
+  while (page.number < scheme.pageCount) yield page.close();
+}
+
+/** A page's rows may come from several partitions. */
+class OpenPage {
+  number = 0;
+  #words: WordBuffer = WordBuffer.of(2 * PAGE_BYTES);
+  #end: number = HEADER_WORDS;
+  #rowCount = 0;
+  /** The first bin whose end is not yet known. */
+  #bin = 0;
+
+  constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {}
+
+  /** Adds the rows from `sorted[next]` on, and returns the index of the first on a later page. */
+  fill(from: WordBuffer, sorted: Int32Array, next: number): number {
+    const { scheme, layout: { rowWords } } = this;
+    for (; next < sorted.length; next++) {
+      const start = sorted[next];
+      const bin = scheme.binOf(from.i32[start - 1]);
+      if (bin >> BIN_BITS !== this.number) break;
+      this.#endBins(bin & BINS - 1);
+      const words = rowWords || from.i32[start];
+      this.#words = this.#words.withCapacity(4 * (this.#end + words), 4 * this.#end);
+      copyWords(from, start, start + words, this.#words, this.#end);
+      this.#end += words;
+      this.#rowCount++;
+    }
+    return next;
+  }
+
+  close(): BuiltPage {
+    const { number } = this;
+    this.#endBins(BINS);
+    this.scheme.seal(this.#words.i32, 0, number);
+    const page = {
+      number,
+      bytes: this.#words.u8.subarray(0, 4 * this.#end),
+      rowCount: this.#rowCount,
+    };
+    this.number++;
+    this.#end = HEADER_WORDS;
+    this.#rowCount = 0;
+    this.#bin = 0;
+    return page;
+  }
+
+  #endBins(end: number): void {
+    for (; this.#bin < end; this.#bin++) this.#words.i32[FIRST_END + this.#bin] = this.#end;
+  }
+}

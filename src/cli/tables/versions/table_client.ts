@@ -1,0 +1,99 @@
+// What the `mayfly table` commands ask a server about its tables.
+import { type Manifest, parseManifest, type Version } from "../../../tables/manifest.ts";
+import { parseSchema, type Schema } from "../../../tables/schema.ts";
+import { manifestKey, schemaKey } from "../../../tables/table_keys.ts";
+import { type ClientOptions, endpointOf } from "../../client/client_options.ts";
+import { ErrorReply, type RawReply } from "../../client/connection.ts";
+import { TableTarget } from "../table_target.ts";
+
+export interface ServerOptions extends ClientOptions {
+  readonly db?: number;
+}
+
+export interface ColumnInfo {
+  readonly name: string;
+  readonly type: string;
+  readonly nulls: number;
+}
+
+export interface VersionInfo {
+  readonly version: number;
+  readonly age_seconds: number;
+  readonly rows: number;
+  readonly bytes: number;
+  readonly pages: number;
+  readonly bad_pages: number;
+  readonly key: readonly ColumnInfo[];
+  readonly columns: readonly ColumnInfo[];
+}
+
+/** The reply of TABLE.INFO. */
+export interface TableInfo {
+  readonly name: string;
+  readonly served: number | null;
+  readonly max_age_seconds: number | null;
+  readonly loading: number;
+  readonly versions: readonly VersionInfo[];
+}
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export class TableClient implements Disposable {
+  private constructor(readonly target: TableTarget) {}
+
+  static async connect(options: ServerOptions): Promise<TableClient> {
+    return new TableClient(await TableTarget.find(endpointOf(options), options.db ?? 0));
+  }
+
+  /** Sends a command that is safe to repeat to the primary of the table `name`. */
+  async ask(name: string, command: readonly string[]): Promise<RawReply> {
+    const { target } = this;
+    const key = new TextEncoder().encode(name);
+    try {
+      return await target.retrying(() =>
+        target.withLink(target.ownerOf(key), (link) => link.ask(command))
+      );
+    } catch (cause) {
+      if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
+      const reason = cause.reason.startsWith("ERR unknown command")
+        ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`
+        : cause.reason.slice("ERR ".length);
+      throw new Error(reason, { cause });
+    }
+  }
+
+  async names(): Promise<string[]> {
+    return (await this.ask("", ["TABLE.LIST"]) as Uint8Array[]).map((it) => decoder.decode(it));
+  }
+
+  async info(name: string): Promise<TableInfo> {
+    return mapOf(await this.ask(name, ["TABLE.INFO", name]) as RawReply[]) as TableInfo;
+  }
+
+  async manifest(name: string): Promise<Manifest> {
+    const bytes = await this.ask(name, ["GET", manifestKey(name)]);
+    if (bytes === null) throw new Error(`no such table '${name}'`);
+    return parseManifest(bytes as Uint8Array, name);
+  }
+
+  /** Returns null if the schema is missing. */
+  async schema(name: string, { id }: Version): Promise<Schema | null> {
+    const bytes = await this.ask(name, ["GET", schemaKey(name, id)]) as Uint8Array | null;
+    return bytes && parseSchema(bytes, `the schema of the table '${name}'`);
+  }
+
+  [Symbol.dispose](): void {
+    this.target[Symbol.dispose]();
+  }
+}
+
+/** In RESP2, a map is an array of names and values. Each array within this reply holds maps. */
+function mapOf(pairs: readonly RawReply[]): object {
+  const valueOf = (reply: RawReply): unknown => {
+    if (Array.isArray(reply)) return reply.map((map) => mapOf(map as RawReply[]));
+    return reply instanceof Uint8Array ? decoder.decode(reply) : reply;
+  };
+  return Object.fromEntries(
+    pairs.flatMap((name, i) => i % 2 === 0 ? [[valueOf(name), valueOf(pairs[i + 1])]] : []),
+  );
+}

@@ -1,0 +1,138 @@
+// `mayfly table verify`: builds a version's pages again from a file, and compares them.
+import { compareBytes } from "../../../bytes/piecewise_bytes.ts";
+import { latin1 } from "../../../bytes/latin1.ts";
+import { counted } from "../../../config/counted.ts";
+import { HEADER_WORDS, PageScheme } from "../../../tables/page_format.ts";
+import { type Cell, isVariable, NONE, type RowLayout } from "../../../tables/row_layout.ts";
+import type { Schema } from "../../../tables/schema.ts";
+import { typeText } from "../../../tables/value_type.ts";
+import { WordBuffer } from "../../../tables/word_buffer.ts";
+import type { ToolOutput } from "../../tool_failure.ts";
+import { ProgressLine } from "../../transfer/progress_line.ts";
+import { SkippedKeys } from "../../transfer/skipped_keys.ts";
+import { RowRate } from "../row_rate.ts";
+import { Table } from "../table.ts";
+import { EncodedVersion } from "./encoded_version.ts";
+import { type ServerOptions, TableClient } from "./table_client.ts";
+import { type TypedColumns, typedColumns } from "./typed_columns.ts";
+
+export interface VerifyOptions extends ServerOptions {
+  readonly latest?: string;
+  readonly version?: number;
+}
+
+/** A page's rows by the bytes of their keys. Each has its key for messages, and its cells and tail. */
+type Rows = Map<string, { readonly key: string; readonly rest: WordBuffer }>;
+
+export async function verifyTable(
+  name: string,
+  path: string,
+  options: VerifyOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using line = new ProgressLine(output.progress);
+  using client = await TableClient.connect(options);
+  const manifest = await client.manifest(name);
+  const stored = manifest.versions.find((it) => it.number === (options.version ?? manifest.served));
+  if (stored === undefined) {
+    const missing = options.version === undefined ? "served version" : `version ${options.version}`;
+    throw new Error(`the table '${name}' has no ${missing}`);
+  }
+  const schema = await client.schema(name, stored);
+  if (schema === null) throw new Error(`the schema of the table '${name}' is missing`);
+  const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
+  const table = new Table(path, output.warn, key);
+  const typed = typedColumns(table, key, columns);
+  checkTypes(typed, schema, path);
+  using version = new EncodedVersion(table, typed, stored.id, line);
+  await version.read({ ...options, allowsTies: true });
+  const comparison = new PageComparison(
+    version.layout,
+    new PageScheme(stored.id, stored.pageCount),
+  );
+  const batches = version.batches(name, stored.pageCount, new RowRate());
+  await client.target.run(batches, async (batch, link) => {
+    for (const [i, page] of (await link.getStrings(batch)).entries()) {
+      const number = Number(batch.keys.textOf(i).split(":").at(-1));
+      comparison.compare(number, batch.columns[0].bytesOf(i), page);
+    }
+  });
+  line.clear();
+  const { differences, unequalCount } = comparison;
+  const equal = `${version.rowCount - unequalCount} of ${counted(version.rowCount, "row")} equal`;
+  const headline = `${name}: ${equal} in version ${stored.number}, in ${line.seconds.toFixed(2)} s`;
+  output.print(`${[headline, ...differences.lines("different")].join("\n")}\n`);
+  if (differences.count > 0) throw new Error(`found ${counted(differences.count, "difference")}`);
+}
+
+function checkTypes(typed: TypedColumns, schema: Schema, path: string): void {
+  const stored = [...schema.keys, ...schema.columns];
+  for (const [i, { name, type }] of [...typed.keys, ...typed.columns].entries()) {
+    if (typeText(type) === typeText(stored[i].type)) continue;
+    throw new Error(
+      `the column ${JSON.stringify(name)} is ${typeText(type)} in ${path}, but ` +
+        `${typeText(stored[i].type)} in the table`,
+    );
+  }
+}
+
+class PageComparison {
+  readonly differences: SkippedKeys = new SkippedKeys();
+  /** The rows of the file that the table lacks, or has with other values. */
+  unequalCount = 0;
+
+  constructor(readonly layout: RowLayout, readonly scheme: PageScheme) {}
+
+  compare(number: number, expected: Uint8Array, stored: Uint8Array | null): void {
+    if (stored !== null && compareBytes(expected, stored) === 0) return;
+    const rows = stored && this.#rowsOf(number, stored);
+    for (const [id, { key, rest }] of this.#rowsOf(number, expected)!) {
+      const other = rows?.get(id);
+      const problem = rows === null
+        ? "the row's page is missing or damaged"
+        : this.#difference(rest, other?.rest);
+      rows?.delete(id);
+      if (problem === null) continue;
+      this.differences.add(problem, key);
+      this.unequalCount++;
+    }
+    for (const { key } of rows?.values() ?? []) this.differences.add("the file lacks the row", key);
+  }
+
+  #difference(expected: WordBuffer, stored: WordBuffer | undefined): string | null {
+    if (stored === undefined) return "the table lacks the row";
+    const cell = this.layout.cells.find((it) =>
+      this.#valueOf(expected, it) !== this.#valueOf(stored, it)
+    );
+    return cell ? `the column ${JSON.stringify(cell.column.name)} has another value` : null;
+  }
+
+  #valueOf({ u8, i32 }: WordBuffer, { column, at, bytes, nullBit, startAt }: Cell): string | null {
+    if (nullBit !== NONE && (u8[nullBit >> 3] >> (nullBit & 7) & 1) === 1) return null;
+    if (!isVariable(column)) return latin1(u8.subarray(at, at + bytes));
+    const tail = u8.subarray(4 * this.layout.cellWords);
+    return latin1(tail.subarray(startAt === NONE ? 0 : i32[startAt / 4], i32[at / 4]));
+  }
+
+  /** Returns null for a damaged page. */
+  #rowsOf(number: number, bytes: Uint8Array): Rows | null {
+    const { layout } = this;
+    const page = WordBuffer.copyOf(bytes);
+    if (!this.scheme.isIntact(page.i32, 0, bytes.length >> 2, number)) return null;
+    const rows: Rows = new Map();
+    const pageEnd = page.i32[HEADER_WORDS - 1];
+    for (let at = HEADER_WORDS; at < pageEnd;) {
+      const end = at + (layout.rowWords || page.i32[at]);
+      const keyStart = at + layout.headWords;
+      if (end <= keyStart + layout.cellWords || end > pageEnd) return null;
+      const keyEnd = keyStart + layout.keyWordsAt(page, keyStart);
+      if (keyEnd <= keyStart || keyEnd + layout.cellWords > end) return null;
+      rows.set(latin1(page.u8.subarray(4 * keyStart, 4 * keyEnd)), {
+        key: layout.keyText(page, keyStart),
+        rest: new WordBuffer(page.u8.subarray(4 * keyEnd, 4 * end)),
+      });
+      at = end;
+    }
+    return rows;
+  }
+}

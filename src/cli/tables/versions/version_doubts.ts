@@ -1,0 +1,46 @@
+// The differences from the served version that suggest a fault in the job that wrote a file.
+import { keyKindOf } from "../../../tables/row_layout.ts";
+import type { Schema, TableColumn } from "../../../tables/schema.ts";
+import { typeText } from "../../../tables/value_type.ts";
+import { holdsAll } from "./table_types.ts";
+
+const LOST_SHARE_MAX = 0.1;
+
+export interface VersionFacts {
+  readonly schema: Schema;
+  readonly rowCount: number;
+}
+
+/** Returns a clause for each doubt. */
+export function doubtsAbout(next: VersionFacts, served: VersionFacts): string[] {
+  const doubts: string[] = [];
+  if (served.rowCount - next.rowCount > LOST_SHARE_MAX * served.rowCount) {
+    doubts.push(`it has ${next.rowCount} rows instead of ${served.rowCount}`);
+  }
+  const [key, oldKey] = [next, served].map(({ schema }) =>
+    schema.keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyKindOf(type)})`).join(", ")
+  );
+  if (key !== oldKey) doubts.push(`its key is ${key} instead of ${oldKey}`);
+  const columns = new Map(next.schema.columns.map((column) => [column.name, column]));
+  const remaining = served.schema.columns.filter(({ name }) => columns.has(name));
+  const moved = remaining.find(({ name }, i) => next.schema.columns[i].name !== name);
+  if (moved !== undefined) doubts.push(`it moves the column ${JSON.stringify(moved.name)}`);
+  for (const old of served.schema.columns) {
+    const column = columns.get(old.name);
+    const name = JSON.stringify(old.name);
+    if (column === undefined) doubts.push(`it lacks the column ${name}`);
+    else if (old.nullCount >= served.rowCount) continue;
+    else if (column.nullCount === next.rowCount && next.rowCount > 0) {
+      doubts.push(`its column ${name} has only nulls`);
+    } else if (
+      !holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length
+    ) {
+      doubts.push(`its column ${name} is ${textOf(column)} instead of ${textOf(old)}`);
+    }
+  }
+  return doubts;
+}
+
+export function textOf({ type, length }: TableColumn): string {
+  return typeText(type, length);
+}

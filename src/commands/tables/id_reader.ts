@@ -1,0 +1,179 @@
+// Turns the IDs of a call into keys as rows store them, a step at a time.
+import { latin1 } from "../../bytes/latin1.ts";
+import { parseInteger } from "../../bytes/number_format.ts";
+import { INTEGER_KEY_BYTES, type KeyKind } from "../../tables/row_layout.ts";
+import { ROW_BYTES_MAX } from "../../tables/schema.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { WordBuffer } from "../../tables/word_buffer.ts";
+import type { ArgumentCopy } from "../rows/argument_copy.ts";
+import { STEP_BYTES, STEP_ROWS_MAX } from "./gathered_rows.ts";
+
+/** No UTF-8 has this byte, so an ID with it in place of a zero byte is unknown. */
+const NO_TEXT = 0xff;
+const SHOWN_ID_BYTES_MAX = 64;
+
+/** The keys of one step. */
+export class KeyWords {
+  count: number = 0;
+  words: WordBuffer = WordBuffer.of(STEP_ROWS_MAX * INTEGER_KEY_BYTES);
+  /** The word at which each key starts, and then the end. */
+  readonly starts: Int32Array = new Int32Array(STEP_ROWS_MAX + 1);
+}
+
+/** Where a call has its IDs. */
+export interface IdArguments {
+  readonly args: ArgumentCopy;
+  /** The index of the first word or buffer. */
+  readonly first: number;
+  /** The number of IDs in the buffers of PACKED, or null for IDS. */
+  readonly packedCount: number | null;
+}
+
+export class IdReader {
+  readonly count: number;
+  readonly #ids: IdArguments;
+  readonly #kinds: readonly KeyKind[];
+  /** The number of the next ID, and under PACKED the offset of its value in each buffer. */
+  #next: number = 0;
+  readonly #offsets: number[];
+
+  /** Throws if the arguments do not fit the key. A later error shows when its ID is read. */
+  constructor(ids: IdArguments, kinds: readonly KeyKind[]) {
+    const { args, first, packedCount } = ids;
+    const wordCount = args.count - first;
+    this.#ids = ids;
+    this.#kinds = kinds;
+    this.#offsets = kinds.map((_, i) => args.offsets[first + i]);
+    this.count = packedCount ?? wordCount / kinds.length;
+    if (packedCount === null ? !Number.isInteger(this.count) : wordCount !== kinds.length) {
+      const unit = packedCount === null
+        ? "IDS needs that many words per ID"
+        : "PACKED needs a buffer for each";
+      throw new TableError(
+        `the table's key has ${kinds.length} column${kinds.length === 1 ? "" : "s"}, and ${unit}`,
+      );
+    }
+    for (let i = 0; packedCount !== null && i < kinds.length; i++) {
+      const bytes = this.#endOf(i) - this.#offsets[i];
+      const fits = kinds[i] === "string"
+        ? bytes >= packedCount && (bytes === 0 || packedCount > 0)
+        : bytes === packedCount * INTEGER_KEY_BYTES;
+      if (!fits) throw this.#bufferError(i);
+    }
+  }
+
+  get isDone(): boolean {
+    return this.#next === this.count;
+  }
+
+  /** The place to which `rewind()` returns. */
+  mark(): number[] {
+    return [this.#next, ...this.#offsets];
+  }
+
+  rewind([next, ...offsets]: readonly number[]): void {
+    this.#next = next;
+    offsets.forEach((offset, i) => {
+      this.#offsets[i] = offset;
+    });
+  }
+
+  /** Reads the next IDs, which are fewer than `countMax` if they are the last or very long. */
+  read(keys: KeyWords, countMax: number): void {
+    const kinds = this.#kinds;
+    const count = Math.min(countMax, this.count - this.#next);
+    const isPacked = this.#ids.packedCount !== null;
+    if (isPacked && kinds.length === 1 && kinds[0] !== "string") {
+      return this.#readIntegers(keys, count);
+    }
+    let to = 0;
+    let row = 0;
+    for (; row < count && to < STEP_BYTES; row++) {
+      for (let i = 0; i < kinds.length; i++) {
+        to = isPacked ? this.#addPacked(keys, i, to) : this.#addWord(keys, row, i, to);
+      }
+      keys.words.view.setInt32(to, 0);
+      to = to + 3 & ~3;
+      keys.starts[row + 1] = to >> 2;
+    }
+    keys.count = row;
+    this.#next += row;
+    for (let i = 0; isPacked && this.isDone && i < kinds.length; i++) {
+      if (this.#offsets[i] !== this.#endOf(i)) throw this.#bufferError(i);
+    }
+  }
+
+  #readIntegers(keys: KeyWords, count: number): void {
+    const { starts } = keys;
+    const start = this.#offsets[0];
+    this.#offsets[0] += count * INTEGER_KEY_BYTES;
+    keys.words.u8.set(this.#ids.args.text.subarray(start, this.#offsets[0]));
+    for (let row = 1; row <= count; row++) starts[row] = 2 * row;
+    keys.count = count;
+    this.#next += count;
+  }
+
+  #addPacked(keys: KeyWords, column: number, to: number): number {
+    const { text, view } = this.#ids.args;
+    const start = this.#offsets[column];
+    if (this.#kinds[column] === "string") {
+      const bufferEnd = this.#endOf(column);
+      let end = start;
+      while (end < bufferEnd && text[end] !== 0) end++;
+      if (end === bufferEnd) throw this.#bufferError(column);
+      this.#offsets[column] = end + 1;
+      return this.#addText(keys, start, end, to);
+    }
+    keys.words = keys.words.withCapacity(to + INTEGER_KEY_BYTES, to);
+    keys.words.view.setBigInt64(to, view.getBigInt64(start, true), true);
+    this.#offsets[column] += INTEGER_KEY_BYTES;
+    return to + INTEGER_KEY_BYTES;
+  }
+
+  #addWord(keys: KeyWords, row: number, column: number, to: number): number {
+    const { args: { text, offsets }, first } = this.#ids;
+    const index = first + (this.#next + row) * this.#kinds.length + column;
+    const start = offsets[index];
+    const end = offsets[index + 1];
+    const kind = this.#kinds[column];
+    if (kind === "string") return this.#addText(keys, start, end, to);
+    keys.words = keys.words.withCapacity(to + INTEGER_KEY_BYTES, to);
+    const { view } = keys.words;
+    const value = parseInteger(text, start, end);
+    if (value >= 0 || value < 0 && kind === "int64") {
+      view.setInt32(to, value | 0, true);
+      view.setInt32(to + 4, Math.floor(value / 2 ** 32), true);
+    } else view.setBigInt64(to, longInteger(text.subarray(start, end), kind), true);
+    return to + INTEGER_KEY_BYTES;
+  }
+
+  /** An ID that is too long for any row is cut, and stays unknown. */
+  #addText(keys: KeyWords, start: number, end: number, to: number): number {
+    const { text } = this.#ids.args;
+    const length = Math.min(end - start, ROW_BYTES_MAX);
+    keys.words = keys.words.withCapacity(to + length + 1, to);
+    const { u8 } = keys.words;
+    for (let i = 0; i < length; i++) u8[to + i] = text[start + i] || NO_TEXT;
+    u8[to + length] = 0;
+    return to + length + 1;
+  }
+
+  #endOf(column: number): number {
+    return this.#ids.args.offsets[this.#ids.first + column + 1];
+  }
+
+  #bufferError(column: number): TableError {
+    const kind = this.#kinds[column];
+    const values = kind === "string" ? "strings that each end with a zero byte" : `${kind} values`;
+    return new TableError(`buffer ${column + 1} of PACKED does not hold ${this.count} ${values}`);
+  }
+}
+
+function longInteger(word: Uint8Array, kind: KeyKind): bigint {
+  const text = latin1(word.subarray(0, SHOWN_ID_BYTES_MAX));
+  if (/^-?[1-9]\d*$/.test(text)) {
+    const value = BigInt(text);
+    if (value === (kind === "int64" ? BigInt.asIntN : BigInt.asUintN)(64, value)) return value;
+  }
+  throw new TableError(`the ID '${text}' is no integer of the key's type, ${kind}`);
+}

@@ -1,0 +1,113 @@
+// The reply of TABLE.GET without a format: a map for each row, or nil.
+//
+// It is built in a writer of its own, because the client's writer serves others between time slices.
+import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
+import { ListValue } from "../../tables/list_value.ts";
+import { isVariable } from "../../tables/row_layout.ts";
+import { widthOf } from "../../tables/value_type.ts";
+import { MISSING } from "../context/matrix_reply.ts";
+import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
+import { ReservedReply } from "../context/reserved_reply.ts";
+import type { GatheredRows } from "./gathered_rows.ts";
+import { writeReadable } from "./readable_values.ts";
+import type { SelectedColumn } from "./selection.ts";
+import { expectedBytes, type OutputOrder, type TableOutput } from "./table_output.ts";
+
+/** About the most that a name and a value take in a reply, beyond their own bytes. */
+const CELL_BYTES = 48;
+/** About the most that a stored byte of a list becomes. */
+const LIST_FACTOR = 6;
+const NO_BYTES = new Uint8Array(0);
+const list = new ListValue();
+
+export class MapOutput extends ReservedReply implements TableOutput {
+  readonly #writer: ReplyWriter;
+  readonly #rowCount: number;
+  readonly #names: readonly Uint8Array[];
+  readonly #rowBytes: number;
+  readonly #valueFactor: number;
+  #doneCount: number = 0;
+  #reservedBytes: number = 0;
+
+  constructor({ owner, selection, rowCount, argumentBytes }: OutputOrder, model: ReplyWriter) {
+    super(owner, argumentBytes);
+    const { columns } = selection;
+    selection.plan ??= columns.map(({ column }) => new TextEncoder().encode(column.name));
+    this.#names = selection.plan as Uint8Array[];
+    this.#rowBytes = this.#names.reduce((sum, { length }) => sum + length + CELL_BYTES, CELL_BYTES);
+    this.#valueFactor = columns.some(({ column }) => column.type.element) ? LIST_FACTOR : 1;
+    this.#rowCount = rowCount;
+    this.#writer = model.createDetached!();
+    this.#writer.array(rowCount);
+  }
+
+  makeRoom({ count, foundCount, valueBytes }: GatheredRows): WaitingWork<string | null> {
+    const neededBytes = this.#writtenBytes + foundCount * this.#rowBytes +
+      (count - foundCount) * "$-1\r\n".length + valueBytes * this.#valueFactor;
+    if (neededBytes > this.#reservedBytes) {
+      // A command that cannot wait must not fail for an estimate.
+      const bytesMax = this.mayWait ? this.replyBytesMax : 0;
+      this.#reservedBytes = expectedBytes(
+        neededBytes,
+        this.#doneCount + count,
+        this.#rowCount,
+        bytesMax,
+      );
+    }
+    return this.reserve(this.#reservedBytes);
+  }
+
+  add(rows: GatheredRows): void {
+    const writer = this.#writer;
+    const { columns } = rows.selection;
+    for (let row = 0; row < rows.count; row++) {
+      if (rows.statuses[row] === MISSING) {
+        writer.nil();
+        continue;
+      }
+      writer.map(columns.length);
+      for (const [i, name] of this.#names.entries()) {
+        writer.bulk(name, 0, name.length);
+        this.#addCell(rows, row, columns[i]);
+      }
+    }
+    this.#doneCount += rows.count;
+  }
+
+  protected write(reply: ReplyWriter): void {
+    const bytes = this.#writtenBytes;
+    reply.attach!(this.#writer);
+    if (bytes <= UNCOUNTED_REPLY_BYTES_MAX) this.release();
+    else reply.out.pushSource(this.source(NO_BYTES, bytes));
+  }
+
+  protected free(): void {
+    this.#writer.out.close();
+  }
+
+  get #writtenBytes(): number {
+    const { out } = this.#writer;
+    return out.segmentBytes + out.valueBytes + out.position;
+  }
+
+  #addCell(rows: GatheredRows, row: number, selected: SelectedColumn): void {
+    const writer = this.#writer;
+    const { column } = selected;
+    const { type } = column;
+    if (rows.isNull(row, selected)) return writer.nil();
+    if (!isVariable(column)) {
+      const at = 4 * rows.selection.words * row + selected.at;
+      return writeReadable(writer, type, rows.cells, at, at + widthOf(type));
+    }
+    const start = rows.startOf(row, selected);
+    const end = rows.endOf(row, selected);
+    if (type.element === undefined) return writeReadable(writer, type, rows.heap, start, end);
+    list.open(rows.heap.view, start, end, widthOf(type.element));
+    writer.array(list.count);
+    for (let i = 0; i < list.count; i++) {
+      if (list.isNull(i)) writer.nil();
+      else writeReadable(writer, type.element, rows.heap, list.startOf(i), list.startOf(i + 1));
+    }
+  }
+}

@@ -1,0 +1,186 @@
+// TABLE.SWITCH and TABLE.DROP, and what all changes of a table share: a check in time slices, one write
+// of its manifest with every shard locked, and then the deletion of the keys that it no longer names.
+import { isTableKey } from "../../config/table_prefix.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { keyOf } from "../../keyspace/bulk_delete.ts";
+import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
+import { RequestBatch } from "../../protocol/request_batch.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
+import type { Session } from "../../session.ts";
+import type { Shard } from "../../store/store.ts";
+import { type Manifest, manifestBytes, type Version } from "../../tables/manifest.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { manifestKey, pagePrefix, prefixOf } from "../../tables/table_keys.ts";
+import { createBulkDelete } from "../context/bulk_deletion.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { loadArguments } from "../context/loaded_arguments.ts";
+import { prepareInTimeSlices } from "../context/turns.ts";
+import { nameAt, TableStore } from "./table_store.ts";
+
+/** Both methods may throw a `TableError`. */
+export interface Change {
+  /** Runs without a lock. Returns false if it has replied or waits. */
+  prepare?(c: CommandContext): boolean;
+  run(c: CommandContext): void;
+}
+
+/** The WAL's space for a manifest and its key. */
+export const MANIFEST_LOG_BYTES = 2048;
+
+/** The results of checks that took several time slices, for the second run of their commands. */
+const checked = new WeakMap<Session, { call: string; error: TableError | null }>();
+const batch = new RequestBatch();
+const encoder = new TextEncoder();
+
+/** Runs a check in `prepare()`. Returns false if the command waits for it, and then runs again. */
+export function checkInTimeSlices(c: CommandContext, check: WaitingWork): boolean {
+  const { session } = c;
+  const call = Array.from({ length: c.argCount }, (_, i) => c.argExcerpt(i)).join(" ");
+  const earlier = checked.get(session);
+  checked.delete(session);
+  const result = earlier?.call === call ? earlier : { call, error: null };
+  function* work(): WaitingWork {
+    try {
+      yield* check;
+    } catch (error) {
+      if (!(error instanceof TableError)) throw error;
+      result.error = error;
+    }
+  }
+  const keep = (): void => void checked.set(session, result);
+  if (result !== earlier && !prepareInTimeSlices(c, work(), keep)) return false;
+  if (result.error !== null) throw result.error;
+  return true;
+}
+
+/** Throws unless the version has its schema and all its pages. */
+export function* checkComplete(
+  tables: TableStore,
+  name: string,
+  version: Pick<Version, "id" | "pageCount">,
+): WaitingWork {
+  const badCount = yield* tables.openAnew(name, version).countBadPages(tables.nowMs);
+  if (badCount === 0) return;
+  throw new TableError(
+    `the version of the table '${name}' is incomplete: ${badCount} of its ${version.pageCount} ` +
+      "pages are missing or damaged",
+  );
+}
+
+/** Runs `use` with `key` as argument 1, so that it can change that key like a declared one. */
+export function withKey<Result>(c: CommandContext, key: string, use: () => Result): Result {
+  const { batch: own, first, argCount } = c;
+  loadArguments(c, batch, [new Uint8Array(0), encoder.encode(key)]);
+  batch.argHash[1] = c.store.hash(batch.view, 0, key.length, c.session.database);
+  try {
+    return use();
+  } finally {
+    c.batch = own;
+    c.first = first;
+    c.argCount = argCount;
+  }
+}
+
+/** Stores a table's manifest, or deletes it for null. Returns false as the methods of `c` do. */
+export function writeManifest(c: CommandContext, name: string, manifest: Manifest | null): boolean {
+  return c.hasLogSpace(MANIFEST_LOG_BYTES) && withKey(c, manifestKey(name), () => {
+    const exists = c.findForWrite(1) !== 0;
+    if (manifest === null) {
+      if (exists) c.remove(1);
+      return true;
+    }
+    if (!c.string.putBytes(1, manifestBytes(manifest), 0)) return false;
+    c.notify("set", 1);
+    return true;
+  });
+}
+
+/** Invalidates the table whose name is at `index`, for WATCH and client-side caches. */
+export function noteChange(c: CommandContext, index: number): void {
+  c.notify("table.change", index);
+}
+
+/** Deletes the table's keys that its manifest does not name, and then replies. A transaction does not wait. */
+export function sweepAndReply(c: CommandContext, name: string, finish: Finish): void {
+  const tables = TableStore.of(c);
+  const prefix = prefixOf(name);
+  let kept: string[] = [];
+  // A key exists only after the manifest has named it, so that is read after the keys were found.
+  const readManifest = (): void => {
+    kept = [manifestKey(name), ...namedPrefixes(tables, name)];
+  };
+  const isGarbage = (shard: Shard, ref: number): boolean => {
+    const key = keyOf(shard, ref);
+    if (!isTableKey(key, 0, key.length)) return false;
+    const text = latin1(key);
+    return text.startsWith(prefix) && !kept.some((start) => text.startsWith(start));
+  };
+  readManifest();
+  const sweep = createBulkDelete(c, readManifest).deleteAll(isGarbage, tables.database);
+  if (c.isInTransaction) finish(c.reply);
+  else c.park(sweep.then(() => finish));
+}
+
+/** A manifest that cannot be read keeps all keys. */
+function namedPrefixes(tables: TableStore, name: string): string[] {
+  try {
+    const { versions = [], claim = null } = tables.manifestOf(name) ?? {};
+    return [...versions, ...claim ? [claim] : []].map(({ id }) => pagePrefix(name, id));
+  } catch (error) {
+    if (!(error instanceof TableError)) throw error;
+    return [prefixOf(name)];
+  }
+}
+
+/** Returns each table's name and the number of its new version. */
+function parseSwitch(c: CommandContext): Map<string, number> {
+  const numbers = new Map<string, number>();
+  for (let at = 1; at < c.argCount; at += 2) {
+    const name = nameAt(c, at);
+    if (numbers.has(name)) throw new TableError(`the table '${name}' is named twice`);
+    if (at + 1 === c.argCount) throw TableError.of(SYNTAX);
+    const number = c.argInteger(at + 1);
+    if (!(number > 0)) throw TableError.of(NOT_AN_INTEGER);
+    numbers.set(name, number);
+  }
+  return numbers;
+}
+
+/** TABLE.SWITCH name version [name version ...] */
+export const SWITCH: Change = {
+  prepare(c: CommandContext): boolean {
+    const tables = TableStore.of(c);
+    const numbers = parseSwitch(c);
+    function* check(): WaitingWork {
+      for (const [name, number] of numbers) {
+        yield* checkComplete(tables, name, tables.versionOf(name, number));
+      }
+    }
+    return checkInTimeSlices(c, check());
+  },
+
+  run(c: CommandContext): void {
+    const tables = TableStore.of(c);
+    const numbers = parseSwitch(c);
+    for (const [name, number] of numbers) tables.versionOf(name, number);
+    if (!c.hasLogSpace(numbers.size * MANIFEST_LOG_BYTES)) return;
+    let index = 1;
+    for (const [name, served] of numbers) {
+      if (!writeManifest(c, name, { ...tables.requireManifest(name), served })) return;
+      noteChange(c, index);
+      index += 2;
+    }
+    c.reply.ok();
+  },
+};
+
+/** TABLE.DROP name */
+export const DROP: Change = {
+  run(c: CommandContext): void {
+    const name = nameAt(c, 1);
+    const existed = TableStore.of(c).copyOf(manifestKey(name), 0) !== null;
+    if (!writeManifest(c, name, null)) return;
+    if (existed) noteChange(c, 1);
+    sweepAndReply(c, name, (reply) => reply.integer(existed ? 1 : 0));
+  },
+};

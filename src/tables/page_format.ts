@@ -1,0 +1,112 @@
+// A page of a table: a header, and the rows of 32 bins, which a key's hash selects.
+//
+//   word 0        the mark: the second half of the version's ID, xor the page's number
+//   word 1        the hash of the next 32 words
+//   words 2-33    the word at which each bin ends
+//
+// Zeros follow the last bin if rows were erased.
+import type { RowLayout } from "./row_layout.ts";
+
+export const BIN_BITS = 5;
+export const BINS: number = 1 << BIN_BITS;
+export const FIRST_END = 2;
+export const HEADER_WORDS: number = FIRST_END + BINS;
+/** The results of `findRow()` other than a word. */
+export const ABSENT = -1;
+export const MALFORMED = -2;
+
+/** The numbers of one version that place its rows. */
+export class PageScheme {
+  readonly seed: number;
+  readonly #mark: number;
+  readonly #binsPerHash: number;
+
+  constructor(id: string, readonly pageCount: number) {
+    this.seed = seedOf(id);
+    this.#mark = parseInt(id.slice(8), 16) | 0;
+    this.#binsPerHash = pageCount * BINS / 2 ** 32;
+  }
+
+  markOf(page: number): number {
+    return this.#mark ^ page;
+  }
+
+  /** Returns the page times BINS, plus the bin. It rises with the hash, so a loader can sort by that. */
+  binOf(hash: number): number {
+    return (hash >>> 0) * this.#binsPerHash | 0;
+  }
+
+  /** Whether the header at `start` is that of this page, which has `words` words. */
+  isIntact(i32: Int32Array, start: number, words: number, page: number): boolean {
+    return words >= HEADER_WORDS && i32[start] === this.markOf(page) &&
+      i32[start + 1] === sumOf(i32, start) && i32[start + HEADER_WORDS - 1] <= words;
+  }
+
+  /** Completes the header at `start`, once it has the ends of its bins. */
+  seal(i32: Int32Array, start: number, page: number): void {
+    i32[start] = this.markOf(page);
+    i32[start + 1] = sumOf(i32, start);
+  }
+}
+
+export function seedOf(id: string): number {
+  return parseInt(id.slice(0, 8), 16) | 0;
+}
+
+/** Each step mixes the whole state as MurmurHash3's last does, so collisions depend on the seed. */
+export function hashOf(words: Int32Array, start: number, end: number, seed: number): number {
+  let hash = seed;
+  for (let at = start; at < end; at++) {
+    hash = hash + words[at] | 0;
+    hash = Math.imul(hash ^ hash >>> 16, 0x85ebca6b);
+    hash = Math.imul(hash ^ hash >>> 13, 0xc2b2ae35);
+    hash ^= hash >>> 16;
+  }
+  return hash;
+}
+
+function sumOf(i32: Int32Array, start: number): number {
+  return hashOf(i32, start + FIRST_END, start + HEADER_WORDS, 0);
+}
+
+/** Returns where a bin starts in the page at `start`. Its end is the start of the next. */
+export function binStart(i32: Int32Array, start: number, bin: number): number {
+  return bin === 0 ? HEADER_WORDS : i32[start + FIRST_END + bin - 1];
+}
+
+/**
+ * Returns the first word of the row in `i32[at, end)` with the key `keys[keyStart, keyEnd)`. No key is
+ * the start of another, so their lengths need no comparison.
+ */
+export function findRow(
+  { rowWords, cellWords }: RowLayout,
+  i32: Int32Array,
+  at: number,
+  end: number,
+  keys: Int32Array,
+  keyStart: number,
+  keyEnd: number,
+): number {
+  const head = rowWords === 0 ? 1 : 0;
+  const keyWords = keyEnd - keyStart;
+  const first = keys[keyStart];
+  while (at < end) {
+    const words = rowWords === 0 ? i32[at] : rowWords;
+    if (words <= head + cellWords || words > end - at) return MALFORMED;
+    if (i32[at + head] === first && head + keyWords + cellWords <= words) {
+      let same = 1;
+      while (same < keyWords && i32[at + head + same] === keys[keyStart + same]) same++;
+      if (same === keyWords) return at;
+    }
+    at += words;
+  }
+  return ABSENT;
+}
+
+/** Removes the row at `row`, which is in `bin`, from the page that `i32` holds. */
+export function removeRow(layout: RowLayout, i32: Int32Array, bin: number, row: number): void {
+  const words = layout.rowWords || i32[row];
+  const end = i32[HEADER_WORDS - 1];
+  i32.copyWithin(row, row + words, end).fill(0, end - words, end);
+  for (let at = FIRST_END + bin; at < HEADER_WORDS; at++) i32[at] -= words;
+}

@@ -1,0 +1,106 @@
+// Where a row of a table has its key and its cells. All numbers are little-endian.
+//
+//   length   the row's words, only if a key or a column has values of varying length
+//   key      for each key column an int64, or a text and a zero byte
+//   cells    the fixed values, widest first, and then the null bits
+//   tail     the values of varying length; the cell of each is a uint32 with its end in the tail
+//
+// Each part is padded with zeros to a word. A null float32 or float64 is a reserved NaN, so that rows of
+// them need no null bits, and a matrix is a plain copy.
+import type { Schema, TableColumn } from "./schema.ts";
+import { type ValueType, VARIABLE, widthOf } from "./value_type.ts";
+import type { WordViews } from "./word_buffer.ts";
+
+/** A null float32, and the high word of a null float64. A NaN with these bits becomes the usual one. */
+export const NULL_SINGLE = 0x7fc00001;
+export const NULL_DOUBLE = 0x7ff80001;
+export const NAN_SINGLE = 0x7fc00000;
+export const NAN_DOUBLE = 0x7ff80000;
+export const INTEGER_KEY_BYTES = 8;
+/** A position that a cell does not have. */
+export const NONE = -1;
+
+export type KeyKind = "int64" | "uint64" | "string";
+
+export interface Cell {
+  readonly column: TableColumn;
+  /** The cell's length, and its offset from the first cell. */
+  readonly bytes: number;
+  at: number;
+  /** Its null bit, counted from the first cell, or NONE. */
+  nullBit: number;
+  /** For a value in the tail: the offset of the cell that has its start, or NONE for the first. */
+  startAt: number;
+}
+
+export class RowLayout {
+  readonly keyKinds: readonly KeyKind[];
+  /** In the order of the schema's columns. */
+  readonly cells: readonly Cell[];
+  readonly cellWords: number;
+  /** The words of every row, or 0 if each starts with its length. */
+  readonly rowWords: number;
+
+  constructor({ keys, columns }: Pick<Schema, "keys" | "columns">) {
+    this.keyKinds = keys.map(({ type }) => keyKindOf(type));
+    this.cells = columns.map((column) => {
+      const bytes = isVariable(column) ? 4 : widthOf(column.type);
+      return { column, bytes, at: 0, nullBit: NONE, startAt: NONE };
+    });
+    let at = 0;
+    let lastEndAt = NONE;
+    for (const cell of this.cells.toSorted((a, b) => Math.min(b.bytes, 4) - Math.min(a.bytes, 4))) {
+      cell.at = at;
+      at += cell.bytes;
+      if (!isVariable(cell.column)) continue;
+      cell.startAt = lastEndAt;
+      lastEndAt = cell.at;
+    }
+    let bit = 8 * at;
+    for (const cell of this.cells) if (!hasNullMark(cell.column.type)) cell.nullBit = bit++;
+    this.cellWords = Math.ceil(bit / 32);
+    const varies = lastEndAt !== NONE || this.keyKinds.includes("string");
+    this.rowWords = varies ? 0 : keys.length * INTEGER_KEY_BYTES / 4 + this.cellWords;
+  }
+
+  /** The words before a row's key. */
+  get headWords(): number {
+    return this.rowWords === 0 ? 1 : 0;
+  }
+
+  /** Returns the end of each key column's value, in bytes, for the key at `word`. */
+  keyEnds({ u8 }: WordViews, word: number): number[] {
+    let at = 4 * word;
+    return this.keyKinds.map((kind) => {
+      at = kind === "string" ? u8.indexOf(0, at) + 1 : at + INTEGER_KEY_BYTES;
+      return at;
+    });
+  }
+
+  keyWordsAt(memory: WordViews, word: number): number {
+    return Math.ceil(this.keyEnds(memory, word).at(-1)! / 4) - word;
+  }
+
+  /** Returns the key at `word` for a message. */
+  keyText(memory: WordViews, word: number): string {
+    const ends = this.keyEnds(memory, word);
+    return this.keyKinds.map((kind, i) => {
+      const start = ends[i - 1] ?? 4 * word;
+      if (kind === "int64") return memory.view.getBigInt64(start, true);
+      if (kind === "uint64") return memory.view.getBigUint64(start, true);
+      return new TextDecoder().decode(memory.u8.subarray(start, ends[i] - 1));
+    }).join(", ");
+  }
+}
+
+export function keyKindOf({ name }: ValueType): KeyKind {
+  return name === "string" || name === "uint64" ? name : "int64";
+}
+
+export function isVariable({ type }: TableColumn): boolean {
+  return widthOf(type) === VARIABLE;
+}
+
+export function hasNullMark({ name }: ValueType): boolean {
+  return name === "float32" || name === "float64";
+}

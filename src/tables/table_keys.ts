@@ -1,0 +1,33 @@
+// The names of a table's keys, which all have one prefix.
+//
+//   mayfly-table:NAME:{NAME}       the manifest, in the slot of the table's name
+//   mayfly-table:NAME:ID:{NAME}    the schema of the version with this ID
+//   mayfly-table:NAME:ID:NUMBER    one of its pages
+import { TABLE_PREFIX } from "../config/table_prefix.ts";
+
+export const TABLE_NAME_LENGTH_MAX = 128;
+export const TABLE_NAME: RegExp = new RegExp(`^[\\w.-]{1,${TABLE_NAME_LENGTH_MAX}}$`);
+export const TABLE_NAME_RULE: string =
+  `a table's name has 1 to ${TABLE_NAME_LENGTH_MAX} letters, digits, _, . or -`;
+export const VERSION_ID_LENGTH = 16;
+export const VERSION_ID: RegExp = new RegExp(`^[\\da-f]{${VERSION_ID_LENGTH}}$`);
+
+export function prefixOf(name: string): string {
+  return `${TABLE_PREFIX}${name}:`;
+}
+
+export function manifestKey(name: string): string {
+  return `${prefixOf(name)}{${name}}`;
+}
+
+export function pagePrefix(name: string, id: string): string {
+  return `${prefixOf(name)}${id}:`;
+}
+
+export function schemaKey(name: string, id: string): string {
+  return `${pagePrefix(name, id)}{${name}}`;
+}
+
+export function randomId(): string {
+  return crypto.getRandomValues(new Uint8Array(VERSION_ID_LENGTH / 2)).toHex();
+}
