@@ -7,14 +7,15 @@ import { needs, needsAll } from "../../support/needs.ts";
 
 const SOURCES = fileURLToPath(import.meta.resolve("./java"));
 const PROGRAMS = needsAll(needs("javac"), needs("mvn"), needs("nats-server"));
-const LIST_JARS = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+/** Checks the versions of Java and Maven, and lists the libraries' files. */
+const GOALS = ["enforcer:enforce", "dependency:build-classpath"];
 /** Java's optimizing compiler costs a short program more than it saves. */
 const QUICK_JIT = "-XX:TieredStopAtLevel=1";
 
 Deno.test("Java's clients work unchanged", PROGRAMS, async (test) => {
   const folder = Deno.makeTempDirSync();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(folder, { recursive: true }) };
-  await build(SOURCES, "mvn", "-q", "-B", LIST_JARS, `-Dmdep.outputFile=${folder}/jars`);
+  await build(SOURCES, "mvn", "-q", "-B", ...GOALS, `-Dmdep.outputFile=${folder}/jars`);
   const path = folder + delimiter + Deno.readTextFileSync(`${folder}/jars`);
   await build(
     SOURCES,

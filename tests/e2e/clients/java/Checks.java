@@ -1,8 +1,5 @@
 // Checks of Java's Redis clients. tests/support/clients/typed_clients.ts describes input and output.
-import java.util.Collections;
-import java.util.Scanner;
-import java.util.concurrent.Callable;
-import java.util.concurrent.Executors;
+import module java.base;
 
 abstract class Checks {
   static final String HOST = "127.0.0.1";
@@ -27,17 +24,17 @@ abstract class Checks {
 
   abstract void write(String key);
 
-  public static void main(String[] args) {
+  static void main(String[] args) {
     var target = new Target(args[1].equals("3"), Integer.parseInt(args[2]),
         Integer.parseInt(args[3]), Integer.parseInt(args[4]));
     Checks checks = args[0].equals("Jedis") ? new JedisChecks(target) : new LettuceChecks(target);
-    for (var lines = new Scanner(System.in); lines.hasNextLine();) {
+    for (String line; (line = IO.readln()) != null;) {
       try {
-        checks.run(lines.nextLine().split(" "));
-        System.out.println("ok");
+        checks.run(line.split(" "));
+        IO.println("ok");
       } catch (Exception failure) {
         failure.printStackTrace();
-        System.out.println(failure.toString().replace('\n', ' '));
+        IO.println(failure.toString().replace('\n', ' '));
       }
     }
     // The libraries' threads would keep the process alive.
@@ -60,8 +57,9 @@ abstract class Checks {
       lock(Thread.currentThread().getName());
       return null;
     };
-    var threads = Executors.newFixedThreadPool(CONTENDERS);
-    for (var result : threads.invokeAll(Collections.nCopies(CONTENDERS, contender))) result.get();
+    try (var threads = Executors.newFixedThreadPool(CONTENDERS)) {
+      for (var result : threads.invokeAll(Collections.nCopies(CONTENDERS, contender))) result.get();
+    }
   }
 
   /** Compares the printed forms of two values. */
