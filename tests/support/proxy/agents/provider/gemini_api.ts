@@ -10,6 +10,8 @@ const STATUS_NAMES = {
   429: "RESOURCE_EXHAUSTED",
   529: "UNAVAILABLE",
 };
+/** The official SDKs call `/v1` since their version 3, and the others call `/v1beta`. */
+const ROOT = "/:version{v1(?:beta)?}";
 const UPLOADS = "/upload/v1beta/files";
 
 /** `origin` is the API's own address, which its answers contain whatever the Host header says. */
@@ -21,7 +23,7 @@ export function geminiApi(origin: string): Hono {
   const content = new GeminiContent(model, addFiles(api, origin));
   const startBatch = addBatches(api, content);
   addInteractions(api, model);
-  api.post("/v1beta/models/:call", async (c) => {
+  api.post(`${ROOT}/models/:call`, async (c) => {
     const method = c.req.param("call").split(":")[1];
     const request = await c.req.json();
     if (method === "generateContent") return c.json(content.create(request));
@@ -41,7 +43,7 @@ function addFiles(api: Hono, origin: string): (uri: string) => string {
     const { mimeType } = files.get(id);
     return { name: `files/${id}`, uri: uriStart + id, mimeType, state: "ACTIVE" };
   }
-  api.post(UPLOADS, async (c) => {
+  api.post(`/upload${ROOT}/files`, async (c) => {
     if (c.req.header("x-goog-upload-command") === "start") {
       const id = uploads.add({
         bytes: Number(c.req.header("x-goog-upload-header-content-length")),
@@ -60,8 +62,8 @@ function addFiles(api: Hono, origin: string): (uri: string) => string {
     const file = view(files.add({ text, mimeType }));
     return c.json({ file }, 200, { "x-goog-upload-status": "final" });
   });
-  api.get("/v1beta/files/:id", (c) => c.json(view(c.req.param("id"))));
-  api.delete("/v1beta/files/:id", (c) => {
+  api.get(`${ROOT}/files/:id`, (c) => c.json(view(c.req.param("id"))));
+  api.delete(`${ROOT}/files/:id`, (c) => {
     files.delete(c.req.param("id"));
     return c.json({});
   });
@@ -82,7 +84,7 @@ function addBatches(api: Hono, content: GeminiContent): (request: Json) => objec
       : { state: "BATCH_STATE_PENDING" };
     return { name: `batches/${id}`, metadata, done };
   }
-  api.get("/v1beta/batches/:id", (c) => {
+  api.get(`${ROOT}/batches/:id`, (c) => {
     batches.get(c.req.param("id")).poll();
     return c.json(view(c.req.param("id")));
   });
@@ -99,21 +101,20 @@ function addInteractions(api: Hono, model: AgentModel): void {
   function view(id: string): object {
     const { status, result } = jobs.get(id);
     const outputs = status === "completed" ? [{ type: "text", text: result }] : [];
-    // Version 1 of the SDKs reads `outputs`, and version 2 reads `steps`.
     const steps = outputs.map((output) => ({ type: "model_output", content: [output] }));
-    return { id, status: status === "queued" ? "in_progress" : status, outputs, steps };
+    return { id, status: status === "queued" ? "in_progress" : status, steps };
   }
-  api.post("/v1beta/interactions", async (c) => {
+  api.post(`${ROOT}/interactions`, async (c) => {
     const { input, background } = await c.req.json();
     if (!background) throw new ApiError(400, "background is required");
     const { text } = model.reply([{ kind: "question", text: input }], false);
     return c.json(view(jobs.add(new Job(text))));
   });
-  api.get("/v1beta/interactions/:id", (c) => {
+  api.get(`${ROOT}/interactions/:id`, (c) => {
     jobs.get(c.req.param("id")).poll();
     return c.json(view(c.req.param("id")));
   });
-  api.post("/v1beta/interactions/:id/cancel", (c) => {
+  api.post(`${ROOT}/interactions/:id/cancel`, (c) => {
     jobs.get(c.req.param("id")).cancel();
     return c.json(view(c.req.param("id")));
   });

@@ -71,4 +71,4 @@ class Interactions:
 
     def poll_job(self, job_id):
         interaction = self.sdk.interactions.get(job_id)
-        return interaction.status, "".join(output.text for output in interaction.outputs)
+        return interaction.status, interaction.output_text or ""
