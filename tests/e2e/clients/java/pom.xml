@@ -22,8 +22,12 @@
         <version>3.8.0</version>
         <configuration>
           <rules>
-            <requireJavaVersion><version>25</version></requireJavaVersion>
-            <requireMavenVersion><version>3.10</version></requireMavenVersion>
+            <requireJavaVersion>
+              <version>25</version>
+            </requireJavaVersion>
+            <requireMavenVersion>
+              <version>3.10</version>
+            </requireMavenVersion>
           </rules>
         </configuration>
       </plugin>
