@@ -14,7 +14,7 @@
 #
 # `docker build --target node` builds the same image with Node.js in place of Deno.
 
-FROM python:3.13-slim-bookworm AS build
+FROM python:3.15-slim-bookworm AS build
 WORKDIR /build
 COPY tools/build/release_deno.txt ./
 RUN pip install --no-cache-dir --require-hashes --requirement release_deno.txt

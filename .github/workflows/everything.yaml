@@ -17,7 +17,7 @@ jobs:
         runtime: [deno, node]
     runs-on: ubuntu-24.04
     timeout-minutes: 150
-    container: node:22-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v6
         with:
@@ -44,7 +44,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: pip install --require-hashes --requirement tools/build/release_deno.txt
       - run: deno task test
 

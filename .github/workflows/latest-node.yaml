@@ -13,7 +13,7 @@ jobs:
   tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 150
-    container: node:22-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v6
         with:

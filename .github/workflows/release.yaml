@@ -26,7 +26,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - run: pip install --require-hashes --requirement tools/build/release_deno.txt
       - run: deno task compile
       - name: The executable runs with default settings
@@ -102,8 +102,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          # Trusted publishing needs npm 11.5.1, and Node 22 comes with npm 10.
-          node-version: 24
+          # Trusted publishing needs npm 11.5.1 or later.
+          node-version: 26
       - run: |
           # Provenance requires package.json to name the repository that publishes it.
           npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"

@@ -18,7 +18,7 @@
 //
 // - `contract` and `import` need Redis 8.8 and Valkey 9.1 on PATH, and imports also Redis 6.2.
 // - `proxy/real_` needs Ollama, llama.cpp and MLflow. No model is downloaded.
-// - `go_clients` and `java_clients` need Go 1.26, JDK 17, Maven and `nats-server`.
+// - `go_clients` and `java_clients` need Go 1.27, JDK 25, Maven 3.10 and `nats-server`.
 // - `bare_root` and `packaging/image` need root, `debootstrap`, `buildah` and `busybox`. They
 //   download Debian into `/var/cache/mayfly-tests`.
 // - `prediction_servers` needs the servers of `tests/support/proxy/trained/trained_server.ts`.

@@ -5,6 +5,8 @@ interface Packages {
   readonly brew?: string;
   /** The conda-forge package, for programs whose system package is too old. */
   readonly conda?: string;
+  /** The packages on PyPI, for Python's libraries. */
+  readonly pip?: string;
 }
 
 /**
@@ -13,7 +15,7 @@ interface Packages {
  */
 export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "buildah": { apt: "buildah" },
-  "javac": { apt: "default-jdk-headless" },
+  "javac": { conda: "openjdk=25" },
   "busybox": { apt: "busybox" },
   "chromium": { apt: "chromium" },
   "curl": { apt: "curl", brew: "curl" },
@@ -22,7 +24,7 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "go": { conda: "go-nocgo" },
   "llama-server": { conda: "'llama.cpp=*=cpu*'" },
   "locust": { apt: "python3-locust python3-redis" },
-  "mlflow": { conda: "python=3.12 mlflow scikit-learn pandas" },
+  "mlflow": { pip: "mlflow scikit-learn pandas" },
   "mvn": { apt: "maven", brew: "maven" },
   "nats-server": { apt: "nats-server", brew: "nats-server" },
   "nc": { apt: "netcat-openbsd" },
@@ -43,7 +45,7 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "redis-server 6.2": { conda: "redis-server=6.2" },
   "redis-server 8.8": { conda: "redis-server=8.8" },
   "valkey-server 9.1": { conda: "valkey-server=9.1" },
-  "python3 module redis.cache": { conda: "redis-py" },
+  "python3 module redis.cache": { pip: "redis" },
   "stdbuf": { apt: "coreutils", brew: "coreutils" },
   "systemd-analyze": { apt: "systemd" },
 };
@@ -53,10 +55,12 @@ export function installAdvice(programs: readonly string[], os: string): string[]
   if (programs.length === 0) return [];
   const manager = os === "linux" ? "apt" : os === "darwin" ? "brew" : null;
   const packages = new Set<string>(), others: string[] = [], fromConda: string[] = [];
+  const fromPip: string[] = [];
   for (const program of programs) {
     const names = manager === null ? undefined : TEST_PROGRAMS[program]?.[manager];
-    const conda = TEST_PROGRAMS[program]?.conda;
+    const { conda, pip } = TEST_PROGRAMS[program] ?? {};
     if (conda !== undefined) fromConda.push(conda);
+    else if (pip !== undefined) fromPip.push(pip);
     else if (names === undefined) others.push(program);
     else for (const name of names.split(" ")) packages.add(name);
   }
@@ -67,6 +71,7 @@ export function installAdvice(programs: readonly string[], os: string): string[]
     ...fromConda.map((name) =>
       `  micromamba create -p DIR -c conda-forge ${name}  # and append DIR/bin to PATH`
     ),
+    ...fromPip.map((names) => `  pip install ${names}`),
     ...others.length === 0 ? [] : [`  install ${others.sort().join(", ")}`],
   ];
 }
