@@ -29,6 +29,7 @@ export const UNMEASURED: readonly (readonly [names: RegExp, reason: string])[] =
     /^(?:script\|flush|function\|(?:flush|restore)|memory\|purge)$/,
     "is maintenance, whose work differs between the servers",
   ],
+  [/^table\./, "needs a loaded table; bench:peers --only versioned measures those"],
   [/^modelversion$/, "needs the model proxy"],
   [/^object\|freq$/, "needs an LFU policy; OBJECT IDLETIME reads the same bits"],
   [/^ft\.cursor\|/, "needs a cursor from an earlier reply"],

@@ -161,7 +161,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   pubsub: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "wal", "config", "bytes"],
   json: ["bytes"],
-  tables: ["config"],
+  tables: ["config", "bytes"],
   telemetry: ["store", "process", "config", "bytes"],
   persistence: ["store", "wal", "config", "bytes"],
   store: ["config", "bytes"],

@@ -2,6 +2,8 @@
 //
 // `../script.ts` explains the notation. In addition, {reply} is the last reply of a row's `before`.
 // Each row starts with `k` as a fresh copy of the dataset's key `d`, and without a key `t`.
+import { HEADER_WORDS, PageScheme } from "../../../src/tables/page_format.ts";
+import { pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
 import type { Complexity } from "../measurement.ts";
 
 /**
@@ -53,6 +55,21 @@ const LIBRARY: string =
 const SCRIPT: string = `'return redis.call("HSET", KEYS[1], 1, 1)'`;
 const INDEX: string = "FT.CREATE i PREFIX 1 doc SCHEMA g TAG";
 const SECOND_DATABASE: string = "SELECT 2; MSET [f# {pad}]";
+const VERSION_ID: string = "0".repeat(16);
+const LOADING: string = `TABLE.LOAD BEGIN t ${VERSION_ID}`;
+const EMPTY_TABLE: string =
+  `${LOADING}; ${emptyVersion()}; TABLE.LOAD COMMIT t ${VERSION_ID} 1 0 0`;
+
+/** Returns a script that stores the schema and the one page of a table without rows. */
+function emptyVersion(): string {
+  const page = new Int32Array(HEADER_WORDS).fill(HEADER_WORDS);
+  new PageScheme(VERSION_ID, 1).seal(page, 0, 0);
+  const bytes = Array.from(new Uint8Array(page.buffer), (byte, i) => `SET u8 ${8 * i} ${byte}`);
+  const columns = [{ name: "x", type: { name: "int64" }, nullCount: 0 }];
+  const schema = JSON.stringify({ format: 1, keys: columns, columns });
+  return `SET ${schemaKey("t", VERSION_ID)} ${schema}; ` +
+    `BITFIELD ${pagePrefix("t", VERSION_ID)}0 ${bytes.join(" ")}`;
+}
 
 const ANY_TYPE: readonly Row[] = [
   ...rows("1", "edits", [
@@ -325,11 +342,19 @@ export const DATASETS: readonly Dataset[] = [{
       // Redis frees the keys in another thread.
       `${SECOND_DATABASE}; FLUSHDB ASYNC`,
       "FLUSHALL ASYNC",
+      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID}`,
+      `TABLE.DROP t; ${EMPTY_TABLE}`,
+      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.SWITCH t 1`,
+      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.ERASE t IDS 1`,
     ]),
     ...rows("N", "edits", [
       `${SECOND_DATABASE}; FLUSHDB SYNC`,
       "FLUSHALL SYNC",
       "DELPREFIX k",
+      `TABLE.DROP t; ${LOADING}`,
+      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RESERVE t ${VERSION_ID} 1 1`,
+      `TABLE.DROP t; ${LOADING}; TABLE.LOAD ABORT t ${VERSION_ID}`,
+      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.DROP t`,
       INDEX,
       `${INDEX}; FT.ALTER i SCHEMA ADD n NUMERIC`,
       `${INDEX}; FT.DROPINDEX i`,

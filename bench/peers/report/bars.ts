@@ -91,6 +91,24 @@ function tableBars(width: number, load: number, read: number, bytes: readonly nu
   ];
 }
 
+/** Targets for a versioned table: how many times faster than Redis it is, and its share of the memory. */
+function versionedBars(shape: string, factors: Record<string, number>, memory: number): Bar[] {
+  const bar = (
+    name: string,
+    text: string,
+    metric: Metric,
+    bound: Parameters<typeof ratioToRedis>[4],
+  ) => ratioToRedis("versioned", `versioned ${shape} ${name}`, `${text} to Redis's`, metric, bound);
+  return [
+    ...Object.entries(factors).map(([name, factor]) =>
+      name === "load"
+        ? bar(name, "rows per second", "throughputPerS", { atLeast: factor })
+        : bar(name, "time", "latencyUsP50", { atMost: Number((1 / factor).toPrecision(3)) })
+    ),
+    bar("memory", "bytes per row", "bytesPerKey", { atMost: memory }),
+  ];
+}
+
 export const BARS: readonly Bar[] = [
   ...SCENARIOS.flatMap(({ name, cpuTarget, p99Target }) => [
     ...ratioToBest("headline", name, "cpuUsPerOp", cpuTarget),
@@ -172,6 +190,9 @@ export const BARS: readonly Bar[] = [
   ...matrixBars("feast 100x50", 60, 3),
   ...tableBars(10, 0.8, 1.1, [105, 60, 130]),
   ...tableBars(50, 0.6, 1.3, [320, 230, 560]),
+  ...versionedBars("10", { "read 1000": 2.2, "read 100": 1.2, "load": 2.2 }, 0.65),
+  ...versionedBars("50", { "read 1000": 1.6, "read 100": 1.1, "load": 1.1 }, 0.9),
+  ...versionedBars("mixed", { "read 1000": 2, "read 100": 1.3 }, 0.9),
   ratioToRedis(
     "hashes",
     "hashes memory",

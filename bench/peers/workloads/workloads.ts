@@ -2,6 +2,7 @@
 import { FEAST_GROUP } from "../serving/feast_workload.ts";
 import { MATRIX_GROUP } from "../serving/matrix_workload.ts";
 import { PARQUET_GROUP } from "../serving/parquet_workload.ts";
+import { VERSIONED_GROUP } from "../serving/versioned_workload.ts";
 import { TABLE_GROUP } from "../serving/table_workload.ts";
 import { SERVING_GROUPS } from "../serving/serving_workloads.ts";
 import { COLLECTION_GROUP, COLLECTION_MEMORY_GROUP } from "./collection_workload.ts";
@@ -29,6 +30,7 @@ export const WORKLOAD_GROUPS: readonly WorkloadGroup[] = [
   MATRIX_GROUP,
   TABLE_GROUP,
   PARQUET_GROUP,
+  VERSIONED_GROUP,
   HEADLINE_GROUP,
   LIFECYCLE_GROUP,
   ...FRESH_SERVER_GROUPS,

@@ -6,8 +6,10 @@ import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
-import { STEP_BYTES, STEP_ROWS_MAX } from "./gathered_rows.ts";
 
+/** The rows of one step of a read. Its bytes fit the processor's cache, and take under 1 ms. */
+export const STEP_ROWS_MAX = 4096;
+export const STEP_BYTES: number = 2 ** 19;
 /** No UTF-8 has this byte, so an ID with it in place of a zero byte is unknown. */
 const NO_TEXT = 0xff;
 const SHOWN_ID_BYTES_MAX = 64;

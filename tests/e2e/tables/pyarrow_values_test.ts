@@ -1,5 +1,5 @@
 // suite: long
-// Imports the files of real Parquet writers, and compares each value with pyarrow's.
+// Loads the files of real Parquet writers, and compares each value with pyarrow's.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
@@ -11,17 +11,27 @@ import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const PYTHON = pythonWith("pyarrow", "pandas", "polars", "duckdb", "redis");
 
+const NEEDS = needsFound(PYTHON !== null, "python3 module pyarrow");
+
+async function runScript(name: string): Promise<void> {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const script = fileURLToPath(new URL(name, import.meta.url));
+  const mayfly = serverCommand(`${ROOT}${await currentBundle(ROOT)}/main.js`);
+  const { stdout, stderr } = await new Deno.Command(PYTHON!, {
+    args: ["-B", script, `${server.port}`, folder.path, ...mayfly],
+  }).output();
+  assert.equal(new TextDecoder().decode(stdout).trim(), "ok", new TextDecoder().decode(stderr));
+}
+
 Deno.test(
   "import stores the values of pyarrow, pandas, Polars and DuckDB exactly",
-  needsFound(PYTHON !== null, "python3 module pyarrow"),
-  async () => {
-    using folder = new DataDirectory();
-    await using server = await sharedServer({ workers: 2 });
-    const script = fileURLToPath(new URL("./pyarrow_values.py", import.meta.url));
-    const mayfly = serverCommand(`${ROOT}${await currentBundle(ROOT)}/main.js`);
-    const { stdout, stderr } = await new Deno.Command(PYTHON!, {
-      args: [script, `${server.port}`, folder.path, ...mayfly],
-    }).output();
-    assert.equal(new TextDecoder().decode(stdout).trim(), "ok", new TextDecoder().decode(stderr));
-  },
+  NEEDS,
+  () => runScript("./pyarrow_values.py"),
+);
+
+Deno.test(
+  "a versioned table returns the types and values of those writers, and they read its replies",
+  NEEDS,
+  () => runScript("./arrow_replies.py"),
 );

@@ -2,6 +2,7 @@
 // `mayfly import` of a table into full, restarting, restricted and clustered servers.
 import assert from "node:assert/strict";
 import { ids, imports, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
+import { untilKeys } from "../../support/data/versioned_tables.ts";
 import { needs, needsAll, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -20,10 +21,6 @@ function tableOf(folder: DataDirectory, from: number, to: number, textBytes = 8)
     text,
     x: Float32Array.from(id, (n) => Number(n) / 7),
   });
-}
-
-function untilKeys(server: { port: number }, count: number): Promise<unknown> {
-  return until("rows arrive", async () => Number(await ask(server, "DBSIZE")) > count);
 }
 
 Deno.test("a full or evicting server fails the import before any pruning", async () => {

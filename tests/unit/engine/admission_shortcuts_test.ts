@@ -51,6 +51,8 @@ const LIMITS: ParseLimits = {
   authenticated: true,
 };
 
+type CaseOf<Cases> = Cases extends fc.Arbitrary<infer Case> ? Case : never;
+
 /** A worker's admission, without the engine that would run the commands. */
 class Gate {
   readonly admission: Admission;
@@ -151,7 +153,17 @@ Deno.test("after an admitted command, no shortcut accepts one that admit() refus
         if (error.test(`${refusal}`)) seen.add(reason);
       }
     });
-    fc.assert(holds, { numRuns: RUNS_PER_COMMAND, seed: SEED + tested.number });
+    // Few commands limit a name, so chance may never make one too long.
+    const examples = valid.slice(1).map((_, i): [CaseOf<typeof cases>] => [{
+      gate: 0,
+      user: "all",
+      readsTtlWithValue: false,
+      first: valid,
+      second: valid.with(i + 1, WORDS.at(-1)!),
+      ends: ["\r\n", "\r\n"],
+    }]);
+    const numRuns = RUNS_PER_COMMAND + examples.length;
+    fc.assert(holds, { numRuns, examples, seed: SEED + tested.number });
   }
   assert.deepEqual(seen, new Set(["admitNext", "followingCommands", ...Object.keys(REASONS)]));
 });

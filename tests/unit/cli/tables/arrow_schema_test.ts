@@ -21,7 +21,7 @@ Deno.test("arrowTypes() gives the unit to the times that arrow-rs stores as plai
   const types = arrowTypes(SCHEMA);
   assert.deepEqual(
     Array.from(types, ([column, { name }]) => `${column} ${name}`),
-    ["a duration", "b timestamp", "c date", "d time", "e UUID", "g string"],
+    ["a duration", "b timestamp", "c date", "d time", "e UUID", "f list", "g string"],
   );
   const texts = ["a", "b", "c"].map((name) =>
     valueTypeOf({ name, type: "INT64" }, types.get(name)).encode(BigInt64Array.of(86_400_000n))

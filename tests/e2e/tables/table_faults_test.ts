@@ -1,0 +1,230 @@
+// suite: long
+// Versioned tables on full, killed, restricted and clustered servers, and in their copies.
+import assert from "node:assert/strict";
+import { ids } from "../../support/data/parquet_files.ts";
+import {
+  BY_ID,
+  nightFile,
+  nightOf,
+  table,
+  tableKeys,
+  untilKeys,
+} from "../../support/data/versioned_tables.ts";
+import { needs, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, fill, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import { needsReference, startReference } from "../../support/servers/redis_server.ts";
+import { MayflyProcess, runMayfly, startServer } from "../../support/servers/server.ts";
+import { runHere } from "../../support/servers/tool_run.ts";
+
+const ROWS = 20_000;
+const SLOWLY = ["--rate", "10000"];
+
+function loadOf(folder: DataDirectory, night: number, rowCount = ROWS, textBytes = 8): string[] {
+  return ["load", "users", nightFile(folder, night, rowCount, textBytes), ...BY_ID];
+}
+
+Deno.test("readers on several workers never mix versions, or fail, during refreshes", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer({ workers: 3 });
+  await table(0, server, ...loadOf(folder, 1));
+  let isDone = false;
+  const seen = new Set<number>();
+  const readers = [10, 500, ROWS].map(async (count) => {
+    while (!isDone) seen.add(await nightOf(server, count));
+  });
+  try {
+    for (let night = 2; night <= 12; night++) {
+      const keep = ["--keep", `${1 + night % 2}`, "-p", `${server.port}`];
+      assert.equal((await runMayfly(["table", ...loadOf(folder, night), ...keep])).code, 0);
+    }
+  } finally {
+    isDone = true;
+    await Promise.all(readers);
+  }
+  assert.ok(seen.size > 6, `${[...seen]}`);
+});
+
+Deno.test(
+  "a killed or interrupted load leaves the served version",
+  needsUnix("signals"),
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await startServer();
+    await table(0, server, ...loadOf(folder, 1));
+    const keys = await tableKeys(server);
+    const end = async (signal: Deno.Signal): Promise<MayflyProcess> => {
+      const args = ["table", ...loadOf(folder, 2), "--rate", "1000", "-p", `${server.port}`];
+      const loader = new MayflyProcess(args, {});
+      await untilKeys(server, keys.length + 3);
+      loader.signal(signal);
+      await loader.exit;
+      assert.equal(await nightOf(server, ROWS), 1);
+      return loader;
+    };
+    assert.match((await end("SIGINT")).output().stderr, /the load was interrupted/);
+    assert.deepEqual(await tableKeys(server), keys);
+    await end("SIGKILL");
+    assert.match(await table(1, server, ...loadOf(folder, 3)), /another load .* is running/);
+    const manifestKey = "mayfly-table:users:{users}";
+    const manifest = JSON.parse(await ask(server, "GET", manifestKey) as string);
+    const claim = { ...manifest.claim, expiresAtMs: manifest.claim.expiresAtMs - 60_000 };
+    await ask(
+      server,
+      "SET",
+      manifestKey,
+      JSON.stringify({ ...manifest, stamp: "0".repeat(16), claim }),
+    );
+    await table(0, server, ...loadOf(folder, 3));
+    assert.equal((await tableKeys(server)).length, 2 * keys.length - 1);
+  },
+);
+
+Deno.test("after kill -9 of the server, a table is wholly old or wholly new", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  const flags = data.flags("everysec");
+  await using first = await startServer({ flags });
+  await table(0, first, ...loadOf(folder, 1));
+  const keyCount = (await tableKeys(first)).length;
+  const lost = table(1, first, ...loadOf(folder, 2), ...SLOWLY);
+  await untilKeys(first, keyCount + 20);
+  await first.kill();
+  await lost;
+  await using second = await startServer({ flags });
+  assert.equal(await nightOf(second, ROWS), 1);
+  await table(0, second, "drop", "users");
+  assert.equal(await ask(second, "DBSIZE"), 0);
+  await table(0, second, ...loadOf(folder, 3));
+  await table(0, second, ...loadOf(folder, 4));
+  await ask(second, "TABLE.ERASE", "users", "IDS", `${ROWS - 1}`);
+  await second.kill();
+  await using third = await startServer({ flags });
+  await table(0, third, "verify", "users", nightFile(folder, 4, ROWS - 1));
+  await table(0, third, "rollback", "users");
+  await table(0, third, "verify", "users", nightFile(folder, 3, ROWS - 1));
+});
+
+Deno.test("a load whose pages vanish does not switch", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  await table(0, server, ...loadOf(folder, 1));
+  const served = await tableKeys(server);
+  const failing = table(1, server, ...loadOf(folder, 2), ...SLOWLY);
+  await untilKeys(server, served.length + 5);
+  const page = (await tableKeys(server)).find((key) => !served.includes(key) && /\d$/.test(key));
+  await ask(server, "DEL", page!);
+  assert.match(await failing, /is incomplete: 1 of its/);
+  assert.deepEqual(await tableKeys(server), served);
+});
+
+Deno.test("no policy, default TTL, rule or compression touches a table", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  const settings = [
+    ["--maxmemory-policy", "allkeys-lru", "--compress-min-bytes", "512"],
+    ["--maxmemory-policy", "allkeys-random"],
+    ["--default-ttl", "1h"],
+    ["--cache-rule", "* evict=yes persist=no ttl=1h", ...data.flags("never")],
+    ["--disk-cache", "64mb", "--data-dir", `${data.path}/disk`],
+  ];
+  for (const flags of settings) {
+    await using server = await startServer({ flags: ["--maxmemory", "16mb", ...flags] });
+    await fill(server, "before:", 12_000, 2000);
+    await table(0, server, ...loadOf(folder, 1, ROWS, 200));
+    await fill(server, "after:", 12_000, 2000);
+    await table(0, server, "verify", "users", nightFile(folder, 1, ROWS, 200));
+    const [page] = await tableKeys(server);
+    assert.equal(await ask(server, "TTL", page), -1, flags.join(" "));
+    const bytes = Number(await ask(server, "STRLEN", page));
+    assert.ok(Number(await ask(server, "MEMORY", "USAGE", page)) > bytes, flags.join(" "));
+  }
+});
+
+Deno.test("a version must fit, and a full server still switches, erases and drops", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using server = await startServer({
+    flags: ["--maxmemory", "32mb", ...data.flags("never")],
+  });
+  for (const night of [1, 2, 3]) await table(0, server, ...loadOf(folder, night, ROWS, 400));
+  const keys = await tableKeys(server);
+  const large = await table(1, server, ...loadOf(folder, 4, ROWS, 1000), "--force");
+  assert.match(large, /the version does not fit: it needs .* nine tenths/);
+  assert.deepEqual(await tableKeys(server), keys);
+  await fill(server, "job:", 8000, 4000);
+  assert.match(`${await ask(server, "SET", "one-more", "x".repeat(4000))}`, /^-OOM/);
+  await table(0, server, "rollback", "users");
+  const erased = ids(1000, 2000).map(String);
+  assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", ...erased), 1000);
+  assert.equal(await nightOf(server, 1000), 2);
+  await table(0, server, "drop", "users");
+  assert.deepEqual(await tableKeys(server), []);
+});
+
+Deno.test("a loader needs only its table's keys, and a reader only its name", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  const rights = ["~users", "~mayfly-table:users:*", "+@all", "-@dangerous"];
+  await ask(server, "ACL", "SETUSER", "loader", "on", ">secret", ...rights);
+  Deno.writeTextFileSync(`${folder.path}/password`, "secret\n");
+  const login = ["--user", "loader", "--password-file", `${folder.path}/password`];
+  for (const night of [1, 2, 3]) await table(0, server, ...loadOf(folder, night), ...login);
+  await table(0, server, "rollback", "users", ...login);
+  await table(0, server, "verify", "users", nightFile(folder, 2, ROWS), ...login);
+  const other = ["load", "items", nightFile(folder, 1, 5), ...BY_ID];
+  assert.match(await table(1, server, ...other, ...login), /NOPERM/);
+  await table(0, server, ...other);
+  await ask(server, "ACL", "SETUSER", "default", "resetkeys", "%R~users");
+  assert.equal(await nightOf(server, ROWS), 2);
+  for (const call of ["GET items IDS 1", "INFO items", "DROP users", "SWITCH users 3"]) {
+    assert.match(`${await ask(server, ...`TABLE.${call}`.split(" "))}`, /^-NOPERM/, call);
+  }
+});
+
+Deno.test("a table comes back from an export and a backup", needsReference(), async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  for (const night of [1, 2]) await table(0, server, ...loadOf(folder, night));
+  const port = ["-p", `${server.port}`];
+  const [exported, saved] = ["exported", "saved"].map((name) => `${folder.path}/${name}.rdb`);
+  assert.equal((await runHere("export", exported, ...port)).code, 0);
+  assert.ok(
+    (await new Deno.Command("redis-cli", { args: [...port, "--rdb", saved] }).output()).success,
+  );
+  for (const file of [exported, saved]) {
+    await ask(server, "FLUSHALL", "SYNC");
+    assert.equal((await runHere("import", file, ...port)).code, 0);
+    await table(0, server, "verify", "users", nightFile(folder, 2, ROWS));
+    await table(0, server, "verify", "users", nightFile(folder, 1, ROWS), "--version", "1");
+  }
+  await using redis = await startReference();
+  assert.match(await table(1, redis, ...loadOf(folder, 1)), /needs mayfly 0\.12/);
+});
+
+Deno.test("on Node.js, a table that spills is loaded and served", needsNodeRuntime(), async () => {
+  using folder = new DataDirectory();
+  using temporary = new DataDirectory();
+  await using server = await startServer({ runtime: "node" });
+  const args = ["table", ...loadOf(folder, 1, 100_000, 1000), "-p", `${server.port}`];
+  const env = { TMPDIR: temporary.path, NODE_DISABLE_COMPILE_CACHE: "1" };
+  const { code, stderr } = await runMayfly(args, { runtime: "node", env });
+  assert.deepEqual([code, stderr, [...Deno.readDirSync(temporary.path)]], [0, "", []]);
+  assert.equal(await nightOf(server, 100_000), 1);
+  const rows = await ask(server, "TABLE.GET", "users", "COLUMNS", "1", "text", "IDS", "99999");
+  assert.deepEqual(rows, [["text", "99999/1".padEnd(1000)]]);
+  await table(0, server, "verify", "users", args[3]);
+});
+
+Deno.test("a table outlives the primary of its shard group", needs("nats-server"), async () => {
+  using folder = new DataDirectory();
+  await using cluster = await NodeGroup.start();
+  const [primary, replica] = await cluster.addPair();
+  for (const night of [1, 2]) await table(0, replica, ...loadOf(folder, night));
+  await ask(primary, "TABLE.ERASE", "users", "IDS", `${ROWS - 1}`);
+  await cluster.kill(primary);
+  await cluster.primary();
+  await untilReply(replica, /night,2/, "TABLE.GET", "users", "IDS", "1");
+  await table(0, replica, "rollback", "users");
+  await table(0, replica, "verify", "users", nightFile(folder, 1, ROWS - 1));
+});
