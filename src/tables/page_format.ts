@@ -1,51 +1,76 @@
-// A page of a table: a header, and the rows of 32 bins, which a key's hash selects.
+// A page of a table: a header, and the rows of up to 32 bins, which a key's hash selects.
 //
 //   word 0        the mark: the second half of the version's ID, xor the page's number
-//   word 1        the hash of the next 32 words
-//   words 2-33    the word at which each bin ends
+//   word 1        the hash of the header's further words
+//   from word 2   for each bin, the word at which it ends
 //
 // Zeros follow the last bin if rows were erased.
-import type { RowLayout } from "./row_layout.ts";
 
-export const BIN_BITS = 5;
-export const BINS: number = 1 << BIN_BITS;
+export const BIN_BITS_MAX = 5;
 export const FIRST_END = 2;
-export const HEADER_WORDS: number = FIRST_END + BINS;
 /** The results of `findRow()` other than a word. */
 export const ABSENT = -1;
 export const MALFORMED = -2;
 
+/** What a page needs of a `RowLayout`. */
+interface RowShape {
+  readonly rowWords: number;
+  readonly cellWords: number;
+}
+
 /** The numbers of one version that place its rows. */
 export class PageScheme {
   readonly seed: number;
+  /** The bins of a page, less one. */
+  readonly binMask: number;
+  readonly headerWords: number;
   readonly #mark: number;
   readonly #binsPerHash: number;
 
-  constructor(id: string, readonly pageCount: number) {
+  constructor(id: string, readonly pageCount: number, readonly binBits: number) {
     this.seed = seedOf(id);
+    this.binMask = (1 << binBits) - 1;
+    this.headerWords = FIRST_END + (1 << binBits);
     this.#mark = parseInt(id.slice(8), 16) | 0;
-    this.#binsPerHash = pageCount * BINS / 2 ** 32;
+    this.#binsPerHash = pageCount * 2 ** (binBits - 32);
   }
 
   markOf(page: number): number {
     return this.#mark ^ page;
   }
 
-  /** Returns the page times BINS, plus the bin. It rises with the hash, so a loader can sort by that. */
+  /** Returns the page, above the bits of its bin. It rises with the hash, so a loader can sort by that. */
   binOf(hash: number): number {
     return (hash >>> 0) * this.#binsPerHash | 0;
   }
 
+  /** Returns where a bin starts in the page at `start`. Its end is the start of the next. */
+  binStart(i32: Int32Array, start: number, bin: number): number {
+    return bin === 0 ? this.headerWords : i32[start + FIRST_END + bin - 1];
+  }
+
   /** Whether the header at `start` is that of this page, which has `words` words. */
   isIntact(i32: Int32Array, start: number, words: number, page: number): boolean {
-    return words >= HEADER_WORDS && i32[start] === this.markOf(page) &&
-      i32[start + 1] === sumOf(i32, start) && i32[start + HEADER_WORDS - 1] <= words;
+    return words >= this.headerWords && i32[start] === this.markOf(page) &&
+      i32[start + 1] === this.#sumOf(i32, start) && i32[start + this.headerWords - 1] <= words;
   }
 
   /** Completes the header at `start`, once it has the ends of its bins. */
   seal(i32: Int32Array, start: number, page: number): void {
     i32[start] = this.markOf(page);
-    i32[start + 1] = sumOf(i32, start);
+    i32[start + 1] = this.#sumOf(i32, start);
+  }
+
+  /** Removes the row at `row`, which is in `bin`, from the page that `i32` holds. */
+  removeRow(layout: RowShape, i32: Int32Array, bin: number, row: number): void {
+    const words = layout.rowWords || i32[row];
+    const end = i32[this.headerWords - 1];
+    i32.copyWithin(row, row + words, end).fill(0, end - words, end);
+    for (let at = FIRST_END + bin; at < this.headerWords; at++) i32[at] -= words;
+  }
+
+  #sumOf(i32: Int32Array, start: number): number {
+    return hashOf(i32, start + FIRST_END, start + this.headerWords, 0);
   }
 }
 
@@ -65,21 +90,12 @@ export function hashOf(words: Int32Array, start: number, end: number, seed: numb
   return hash;
 }
 
-function sumOf(i32: Int32Array, start: number): number {
-  return hashOf(i32, start + FIRST_END, start + HEADER_WORDS, 0);
-}
-
-/** Returns where a bin starts in the page at `start`. Its end is the start of the next. */
-export function binStart(i32: Int32Array, start: number, bin: number): number {
-  return bin === 0 ? HEADER_WORDS : i32[start + FIRST_END + bin - 1];
-}
-
 /**
  * Returns the first word of the row in `i32[at, end)` with the key `keys[keyStart, keyEnd)`. No key is
  * the start of another, so their lengths need no comparison.
  */
 export function findRow(
-  { rowWords, cellWords }: RowLayout,
+  { rowWords, cellWords }: RowShape,
   i32: Int32Array,
   at: number,
   end: number,
@@ -101,12 +117,4 @@ export function findRow(
     at += words;
   }
   return ABSENT;
-}
-
-/** Removes the row at `row`, which is in `bin`, from the page that `i32` holds. */
-export function removeRow(layout: RowLayout, i32: Int32Array, bin: number, row: number): void {
-  const words = layout.rowWords || i32[row];
-  const end = i32[HEADER_WORDS - 1];
-  i32.copyWithin(row, row + words, end).fill(0, end - words, end);
-  for (let at = FIRST_END + bin; at < HEADER_WORDS; at++) i32[at] -= words;
 }

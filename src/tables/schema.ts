@@ -1,4 +1,5 @@
 // The columns of one version of a table. They never change.
+import { BIN_BITS_MAX } from "./page_format.ts";
 import { isCount, parseStored } from "./stored_json.ts";
 import {
   DIGITS_PER_UNIT,
@@ -29,6 +30,8 @@ export interface TableColumn {
 
 export interface Schema {
   readonly format: number;
+  /** Each page has two to the power of this many bins. */
+  readonly binBits: number;
   readonly keys: readonly TableColumn[];
   readonly columns: readonly TableColumn[];
 }
@@ -37,8 +40,9 @@ export function parseSchema(bytes: Uint8Array, what: string): Schema {
   return parseStored<Schema>(
     bytes,
     what,
-    ({ keys, columns }) =>
-      keys.length > 0 && keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
+    ({ binBits, keys, columns }) =>
+      isCount(binBits, BIN_BITS_MAX) && keys.length > 0 && keys.length <= KEY_COLUMNS_MAX &&
+      columns.length <= COLUMNS_MAX &&
       keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn),
   );
 }

@@ -2,7 +2,7 @@
 //
 // `../script.ts` explains the notation. In addition, {reply} is the last reply of a row's `before`.
 // Each row starts with `k` as a fresh copy of the dataset's key `d`, and without a key `t`.
-import { HEADER_WORDS, PageScheme } from "../../../src/tables/page_format.ts";
+import { PageScheme } from "../../../src/tables/page_format.ts";
 import { pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
 import type { Complexity } from "../measurement.ts";
 
@@ -62,11 +62,12 @@ const EMPTY_TABLE: string =
 
 /** Returns a script that stores the schema and the one page of a table without rows. */
 function emptyVersion(): string {
-  const page = new Int32Array(HEADER_WORDS).fill(HEADER_WORDS);
-  new PageScheme(VERSION_ID, 1).seal(page, 0, 0);
+  const scheme = new PageScheme(VERSION_ID, 1, 0);
+  const page = new Int32Array(scheme.headerWords).fill(scheme.headerWords);
+  scheme.seal(page, 0, 0);
   const bytes = Array.from(new Uint8Array(page.buffer), (byte, i) => `SET u8 ${8 * i} ${byte}`);
   const columns = [{ name: "x", type: { name: "int64" }, nullCount: 0 }];
-  const schema = JSON.stringify({ format: 1, keys: columns, columns });
+  const schema = JSON.stringify({ format: 1, binBits: 0, keys: columns, columns });
   return `SET ${schemaKey("t", VERSION_ID)} ${schema}; ` +
     `BITFIELD ${pagePrefix("t", VERSION_ID)}0 ${bytes.join(" ")}`;
 }

@@ -4,7 +4,7 @@ import { readPieces } from "../../bytes/piecewise_bytes.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import type { KeyRange, Store, StringValue } from "../../store/store.ts";
 import type { Version } from "../../tables/manifest.ts";
-import { HEADER_WORDS, PageScheme } from "../../tables/page_format.ts";
+import { BIN_BITS_MAX, FIRST_END, PageScheme } from "../../tables/page_format.ts";
 import { RowLayout } from "../../tables/row_layout.ts";
 import type { Schema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
@@ -16,7 +16,7 @@ import type { Selection } from "./selection.ts";
 const PAGES_PER_STEP = 256;
 
 /** The header of the page that `readHeader()` has read last. */
-export const HEADER: WordBuffer = WordBuffer.of(4 * HEADER_WORDS);
+export const HEADER: WordBuffer = WordBuffer.of(4 * (FIRST_END + 2 ** BIN_BITS_MAX));
 
 export class OpenVersion {
   readonly id: string;
@@ -39,7 +39,7 @@ export class OpenVersion {
   ) {
     this.id = id;
     this.layout = new RowLayout(schema);
-    this.scheme = new PageScheme(id, pageCount);
+    this.scheme = new PageScheme(id, pageCount, schema.binBits);
     this.prefix = pagePrefix(name, id);
     this.hints = new Int32Array(2 * pageCount);
     this.#name = WordBuffer.of(this.prefix.length + INTEGER_BYTES_MAX);
@@ -57,8 +57,9 @@ export class OpenVersion {
 
   /** Copies a page's header to `HEADER`. Returns whether the page exists and that is intact. */
   readHeader(value: StringValue | null, page: number): value is StringValue {
-    if (value === null || value.lengthBytes < 4 * HEADER_WORDS) return false;
-    readPieces(value, 0, 4 * HEADER_WORDS, HEADER.u8);
+    const bytes = 4 * this.scheme.headerWords;
+    if (value === null || value.lengthBytes < bytes) return false;
+    readPieces(value, 0, bytes, HEADER.u8);
     return this.scheme.isIntact(HEADER.i32, 0, value.lengthBytes >> 2, page);
   }
 

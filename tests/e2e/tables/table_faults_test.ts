@@ -125,7 +125,7 @@ Deno.test("no policy, default TTL, rule or compression touches a table", async (
     ["--maxmemory-policy", "allkeys-lru", "--compress-min-bytes", "512"],
     ["--maxmemory-policy", "allkeys-random"],
     ["--default-ttl", "1h"],
-    ["--cache-rule", "* evict=yes persist=no ttl=1h", ...data.flags("never")],
+    ["--cache-rule", "* evict=yes persist=no soft-ttl=1h", ...data.flags("never")],
     ["--disk-cache", "64mb", "--data-dir", `${data.path}/disk`],
   ];
   for (const flags of settings) {

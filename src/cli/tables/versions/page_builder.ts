@@ -1,11 +1,6 @@
 // Builds a version's pages from its shuffled rows, in the order of their numbers.
-import {
-  BIN_BITS,
-  BINS,
-  FIRST_END,
-  HEADER_WORDS,
-  type PageScheme,
-} from "../../../tables/page_format.ts";
+import { BIN_BITS_MAX, FIRST_END, PageScheme } from "../../../tables/page_format.ts";
+import { PAGES_MAX } from "../../../tables/manifest.ts";
 import type { RowLayout } from "../../../tables/row_layout.ts";
 import { copyWords, WordBuffer } from "../../../tables/word_buffer.ts";
 import { Partition } from "./partition.ts";
@@ -13,6 +8,8 @@ import { PARTITIONS, type Shuffle } from "./shuffle.ts";
 
 /** Shorter pages take more memory for their headers and keys, and longer ones are slower to search. */
 const PAGE_BYTES = 4000;
+/** The most rows per bin on average, unless the rows are short. More bins would only take memory. */
+const BIN_ROWS = 1.25;
 
 export interface BuiltPage {
   readonly number: number;
@@ -21,8 +18,10 @@ export interface BuiltPage {
   readonly rowCount: number;
 }
 
-export function pageCountOf({ rowBytes, rowCount }: Shuffle): number {
-  return Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / PAGE_BYTES)));
+export function schemeOf(id: string, { rowBytes, rowCount }: Shuffle): PageScheme {
+  const pageCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / PAGE_BYTES), PAGES_MAX));
+  const binBits = Math.ceil(Math.log2(rowCount / pageCount / BIN_ROWS));
+  return new PageScheme(id, pageCount, Math.max(0, Math.min(binBits, BIN_BITS_MAX)));
 }
 
 export function* buildPages(
@@ -47,12 +46,14 @@ export function* buildPages(
 class OpenPage {
   number = 0;
   #words: WordBuffer = WordBuffer.of(2 * PAGE_BYTES);
-  #end: number = HEADER_WORDS;
+  #end: number;
   #rowCount = 0;
   /** The first bin whose end is not yet known. */
   #bin = 0;
 
-  constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {}
+  constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {
+    this.#end = scheme.headerWords;
+  }
 
   /** Adds the rows from `sorted[next]` on, and returns the index of the first on a later page. */
   fill(from: WordBuffer, sorted: Int32Array, next: number): number {
@@ -60,8 +61,8 @@ class OpenPage {
     for (; next < sorted.length; next++) {
       const start = sorted[next];
       const bin = scheme.binOf(from.i32[start - 1]);
-      if (bin >> BIN_BITS !== this.number) break;
-      this.#endBins(bin & BINS - 1);
+      if (bin >> scheme.binBits !== this.number) break;
+      this.#endBins(bin & scheme.binMask);
       const words = rowWords || from.i32[start];
       this.#words = this.#words.withCapacity(4 * (this.#end + words), 4 * this.#end);
       copyWords(from, start, start + words, this.#words, this.#end);
@@ -72,16 +73,16 @@ class OpenPage {
   }
 
   close(): BuiltPage {
-    const { number } = this;
-    this.#endBins(BINS);
-    this.scheme.seal(this.#words.i32, 0, number);
+    const { number, scheme } = this;
+    this.#endBins(scheme.binMask + 1);
+    scheme.seal(this.#words.i32, 0, number);
     const page = {
       number,
       bytes: this.#words.u8.subarray(0, 4 * this.#end),
       rowCount: this.#rowCount,
     };
     this.number++;
-    this.#end = HEADER_WORDS;
+    this.#end = scheme.headerWords;
     this.#rowCount = 0;
     this.#bin = 0;
     return page;

@@ -3,8 +3,7 @@ import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../../bytes/short_copy.ts"
 import { HAS_NULLS } from "../../../tables/list_value.ts";
 import { hashOf } from "../../../tables/page_format.ts";
 import { type Cell, isVariable, RowLayout } from "../../../tables/row_layout.ts";
-import { ROW_BYTES_MAX, type Schema, type TableColumn } from "../../../tables/schema.ts";
-import { TABLE_FORMAT } from "../../../tables/stored_json.ts";
+import { ROW_BYTES_MAX, type TableColumn } from "../../../tables/schema.ts";
 import { copyWords, WordBuffer } from "../../../tables/word_buffer.ts";
 import { Cells } from "../cells.ts";
 import { ColumnCursor } from "../column.ts";
@@ -48,16 +47,15 @@ export class RowEncoder {
     this.#tails = new Map(this.#tailList.map((tail) => [tail.cell, tail]));
   }
 
-  /** The schema of the rows so far. */
-  get schema(): Schema {
-    const columns = this.layout.cells.map((cell, i): TableColumn => {
+  /** The columns, with the counts of the rows so far. */
+  get columns(): TableColumn[] {
+    return this.layout.cells.map((cell, i): TableColumn => {
       const length = this.#tails.get(cell)?.length ?? MIXED_LENGTHS;
       const column = { ...cell.column, nullCount: this.#nullCounts[i] };
       if (length !== MIXED_LENGTHS) return { ...column, length };
       const { form, ...plain } = column.type;
       return form === "fixed" ? { ...column, type: plain } : column;
     });
-    return { format: TABLE_FORMAT, keys: this.typed.keys, columns };
   }
 
   /** Adds a file's rows to the shuffle, and yields the number of those that are done. */

@@ -2,7 +2,7 @@
 import { compareBytes } from "../../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../../bytes/latin1.ts";
 import { counted } from "../../../config/counted.ts";
-import { HEADER_WORDS, PageScheme } from "../../../tables/page_format.ts";
+import { PageScheme } from "../../../tables/page_format.ts";
 import { type Cell, isVariable, NONE, type RowLayout } from "../../../tables/row_layout.ts";
 import type { Schema } from "../../../tables/schema.ts";
 import { typeText } from "../../../tables/value_type.ts";
@@ -46,11 +46,9 @@ export async function verifyTable(
   checkTypes(typed, schema, path);
   using version = new EncodedVersion(table, typed, stored.id, line);
   await version.read({ ...options, allowsTies: true });
-  const comparison = new PageComparison(
-    version.layout,
-    new PageScheme(stored.id, stored.pageCount),
-  );
-  const batches = version.batches(name, stored.pageCount, new RowRate());
+  const scheme = new PageScheme(stored.id, stored.pageCount, schema.binBits);
+  const comparison = new PageComparison(version.layout, scheme);
+  const batches = version.batches(name, scheme, new RowRate());
   await client.target.run(batches, async (batch, link) => {
     for (const [i, page] of (await link.getStrings(batch)).entries()) {
       const number = Number(batch.keys.textOf(i).split(":").at(-1));
@@ -116,12 +114,12 @@ class PageComparison {
 
   /** Returns null for a damaged page. */
   #rowsOf(number: number, bytes: Uint8Array): Rows | null {
-    const { layout } = this;
+    const { layout, scheme } = this;
     const page = WordBuffer.copyOf(bytes);
-    if (!this.scheme.isIntact(page.i32, 0, bytes.length >> 2, number)) return null;
+    if (!scheme.isIntact(page.i32, 0, bytes.length >> 2, number)) return null;
     const rows: Rows = new Map();
-    const pageEnd = page.i32[HEADER_WORDS - 1];
-    for (let at = HEADER_WORDS; at < pageEnd;) {
+    const pageEnd = page.i32[scheme.headerWords - 1];
+    for (let at = scheme.headerWords; at < pageEnd;) {
       const end = at + (layout.rowWords || page.i32[at]);
       const keyStart = at + layout.headWords;
       if (end <= keyStart + layout.cellWords || end > pageEnd) return null;
