@@ -1,6 +1,7 @@
 // Turns the IDs of a call into keys as rows store them, a step at a time.
 import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
+import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { INTEGER_KEY_BYTES, type KeyKind } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
@@ -12,6 +13,7 @@ export const STEP_ROWS_MAX = 4096;
 export const STEP_BYTES: number = 2 ** 19;
 /** No UTF-8 has this byte, so an ID with it in place of a zero byte is unknown. */
 const NO_TEXT = 0xff;
+const NO_ZERO = -1;
 const SHOWN_ID_BYTES_MAX = 64;
 
 /** The keys of one step. */
@@ -116,15 +118,16 @@ export class IdReader {
   }
 
   #addPacked(keys: KeyWords, column: number, to: number): number {
-    const { text, view } = this.#ids.args;
+    const { view } = this.#ids.args;
     const start = this.#offsets[column];
     if (this.#kinds[column] === "string") {
-      const bufferEnd = this.#endOf(column);
-      let end = start;
-      while (end < bufferEnd && text[end] !== 0) end++;
-      if (end === bufferEnd) throw this.#bufferError(column);
+      const end = zeroAt(view, start, this.#endOf(column));
+      if (end === NO_ZERO) throw this.#bufferError(column);
       this.#offsets[column] = end + 1;
-      return this.#addText(keys, start, end, to);
+      if (end - start > SHORT_COPY_BYTES_MAX) return this.#addText(keys, start, end, to);
+      keys.words = keys.words.withCapacity(to + end + 1 - start, to);
+      copyShort(view, start, end + 1, keys.words.view, to);
+      return to + end + 1 - start;
     }
     keys.words = keys.words.withCapacity(to + INTEGER_KEY_BYTES, to);
     keys.words.view.setBigInt64(to, view.getBigInt64(start, true), true);
@@ -169,6 +172,19 @@ export class IdReader {
     const values = kind === "string" ? "strings that each end with a zero byte" : `${kind} values`;
     return new TableError(`buffer ${column + 1} of PACKED does not hold ${this.count} ${values}`);
   }
+}
+
+/** Returns the offset of the first zero byte in `[start, end)`. It reads up to three bytes more. */
+function zeroAt(view: DataView, start: number, end: number): number {
+  for (let at = start; at < end; at += 4) {
+    const word = view.getInt32(at, true);
+    // The lowest bit of this marks the first zero byte.
+    const marks = word - 0x01010101 & ~word & 0x80808080;
+    if (marks === 0) continue;
+    const zero = at + (31 - Math.clz32(marks & -marks) >> 3);
+    return zero < end ? zero : NO_ZERO;
+  }
+  return NO_ZERO;
 }
 
 function longInteger(word: Uint8Array, kind: KeyKind): bigint {

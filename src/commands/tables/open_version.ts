@@ -14,6 +14,7 @@ import { withString } from "./locked_string.ts";
 import type { Selection } from "./selection.ts";
 
 const PAGES_PER_STEP = 256;
+export const HINT_WORDS = 3;
 
 /** The header of the page that `readHeader()` has read last. */
 export const HEADER: WordBuffer = WordBuffer.of(4 * (FIRST_END + 2 ** BIN_BITS_MAX));
@@ -23,8 +24,10 @@ export class OpenVersion {
   readonly layout: RowLayout;
   readonly scheme: PageScheme;
   readonly prefix: string;
-  /** For each page, the hash of its key and its slot in the index, so that no name is formatted. */
+  /** For each page: the hash of its key, its record, and its shard's sequence when that was found. */
   readonly hints: Int32Array;
+  /** For each page, its slot in the index, so that no name is formatted. */
+  readonly slots: Int32Array;
   /** By the text of a call's options. */
   readonly selections = new Map<string, Selection>();
   readonly #name: WordBuffer;
@@ -41,7 +44,8 @@ export class OpenVersion {
     this.layout = new RowLayout(schema);
     this.scheme = new PageScheme(id, pageCount, schema.binBits);
     this.prefix = pagePrefix(name, id);
-    this.hints = new Int32Array(2 * pageCount);
+    this.hints = new Int32Array(HINT_WORDS * pageCount);
+ this.slots = new Int32Array(pageCount);
     this.#name = WordBuffer.of(this.prefix.length + INTEGER_BYTES_MAX);
     new TextEncoder().encodeInto(this.prefix, this.#name.u8);
     this.#key = { hash: 0, database, view: this.#name.view, start: 0, end: 0, slotHint: 0 };
