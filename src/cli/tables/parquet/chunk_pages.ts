@@ -40,8 +40,8 @@ interface Levels {
 
 /** DuckDB writes pages of 100 MB, which take several times as much once they are decoded. */
 const STEP_VALUES = 32_768;
-/** The levels of a column that can have only level 0. */
-const ZERO_LEVELS = new Int32Array(STEP_VALUES);
+/** By level: a step that has only this level, as one without nulls does. */
+const EQUAL_LEVELS: Int32Array[] = [];
 
 /** Yields the chunk's values. `schemaPath` leads from the schema's root to the column's leaf. */
 export function* chunkPages(
@@ -141,7 +141,10 @@ function* levelSteps({ bytes, max }: Levels, count: number): Generator<Int32Arra
   const runs = new RunReader(bytes, 32 - Math.clz32(max));
   for (let left = count; left > 0; left -= STEP_VALUES) {
     const length = Math.min(left, STEP_VALUES);
-    yield max === 0 ? ZERO_LEVELS.subarray(0, length) : runs.read(length, max);
+    if (max === 0 || runs.skipRun(length, max)) {
+      EQUAL_LEVELS[max] ??= new Int32Array(STEP_VALUES).fill(max);
+      yield EQUAL_LEVELS[max].subarray(0, length);
+    } else yield runs.read(length, max);
   }
 }
 
@@ -152,6 +155,7 @@ function indexReader(bytes: Uint8Array, dictionary: Cells | null): (count: numbe
 }
 
 function countOf(levels: Int32Array, level: number): number {
+  if (levels.buffer === EQUAL_LEVELS[level]?.buffer) return levels.length;
   let count = 0;
   for (let i = 0; i < levels.length; i++) if (levels[i] === level) count++;
   return count;

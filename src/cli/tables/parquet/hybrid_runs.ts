@@ -49,6 +49,16 @@ export class RunReader {
     return values;
   }
 
+  /** Skips the next `count` values if they are one run of `value`, and returns whether it did. */
+  skipRun(count: number, value: number): boolean {
+    if (this.#left === 0) this.#startRun();
+    const isWhole = this.#bitOffset + this.bitWidth <= 8 * this.#end;
+    const isRun = !this.#isPacked && this.#left >= count && isWhole &&
+      this.#repeatedValue() === value;
+    if (isRun) this.#left -= count;
+    return isRun;
+  }
+
   #startRun(): void {
     const reader = this.#reader;
     if (reader.offset >= this.#end) throw new Error("a page ends too early");

@@ -51,19 +51,26 @@ export function setNullBit(u8: Uint8Array, at: number, { nullBit }: Cell): void 
 function writeSingles(rows: CellRows, cell: Cell, page: Page, start: number, end: number): number {
   const { cells, indexes } = page;
   const { words: { i32 }, stride } = rows;
-  const { view } = cells;
+  const { buffer, byteOffset } = cells.bytes;
+  const values = new Int32Array(buffer, byteOffset, cells.length >> 2);
   // Converted values follow their lengths.
-  const step = cells.width === 0 ? 8 : 4;
-  const shift = step - 4;
+  const shift = cells.width === 0 ? 1 : 0;
   let to = rows.first + cell.at / 4 | 0;
   let nullCount = 0;
+  if (indexes === null && shift === 0) {
+    for (let i = start; i < end; i++) {
+      i32[to] = values[i] === NULL_SINGLE ? NAN_SINGLE : values[i];
+      to = to + stride | 0;
+    }
+    return 0;
+  }
   for (let i = start; i < end; i++) {
     const index = indexes === null ? i : indexes[i];
     if (index === NULL_INDEX) {
       i32[to] = NULL_SINGLE;
       nullCount++;
     } else {
-      const bits = view.getInt32(index * step + shift, true);
+      const bits = values[(index << shift) + shift];
       i32[to] = bits === NULL_SINGLE ? NAN_SINGLE : bits;
     }
     to += stride;
