@@ -45,7 +45,7 @@ export class OpenVersion {
     this.scheme = new PageScheme(id, pageCount, schema.binBits);
     this.prefix = pagePrefix(name, id);
     this.hints = new Int32Array(HINT_WORDS * pageCount);
- this.slots = new Int32Array(pageCount);
+    this.slots = new Int32Array(pageCount);
     this.#name = WordBuffer.of(this.prefix.length + INTEGER_BYTES_MAX);
     new TextEncoder().encodeInto(this.prefix, this.#name.u8);
     this.#key = { hash: 0, database, view: this.#name.view, start: 0, end: 0, slotHint: 0 };
