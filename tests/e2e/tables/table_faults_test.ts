@@ -175,9 +175,11 @@ Deno.test("a loader needs only its table's keys, and a reader only its name", as
   const other = ["load", "items", nightFile(folder, 1, 5), ...BY_ID];
   assert.match(await table(1, server, ...other, ...login), /NOPERM/);
   await table(0, server, ...other);
+  await ask(server, "ACL", "SETUSER", "loader", "-@all", "+table.load", "+get", "+set");
+  await table(0, server, ...loadOf(folder, 2), ...login);
   await ask(server, "ACL", "SETUSER", "default", "resetkeys", "%R~users");
   assert.equal(await nightOf(server, ROWS), 2);
-  for (const call of ["GET items IDS 1", "INFO items", "DROP users", "SWITCH users 3"]) {
+  for (const call of ["GET items IDS 1", "INFO items", "DROP users", "SWITCH users 2"]) {
     assert.match(`${await ask(server, ...`TABLE.${call}`.split(" "))}`, /^-NOPERM/, call);
   }
 });
