@@ -17,8 +17,8 @@ const WRITES = new Set(
 const WITHOUT_EVENTS = ["flushall", "flushdb", "swapdb", "xack", "xcfgset", "xidmprecord", "xnack"];
 /** Not in Redis; `change_listener_test.ts` has their events. */
 const NOT_IN_REDIS = ["delete", "delifeq", "delprefix", "himport", "hsetrows", "lease", "put"];
-/** Commands of Redis's modules, which the reference server does not load. */
-const OF_MODULE = /^(?:ft|json)\./;
+/** Commands of Redis's modules, which the reference server does not load, and those of tables. */
+const OF_MODULE = /^(?:ft|json|table)\./;
 /** Calls that find nothing and block briefly. */
 const WAITS = /^B.* (?:0\.001|1e-3)\b/;
 const MARK = "call-done";

@@ -17,9 +17,9 @@ const TESTED = COMMANDS.all.filter(({ subcommands, arity }) =>
 );
 /** The handlers of these groups act on the server or the connection. The matrix checks only that they are reached. */
 const NOT_RUN = /^(?:connection|server|cluster|transactions|pubsub|scripting|search)$/;
-/** These samples reach their handler, which rejects them: they need a binary payload, an LFU policy or a fieldset. */
+/** These samples reach their handler, which rejects them: they need a binary payload, an LFU policy, a fieldset or a table. */
 const HANDLER_ERRORS =
-  /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy|no such fieldset)/;
+  /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy|no such fieldset|a table's name|a version's ID|tables need)/;
 const DEADLINE_MS = 30_000;
 const FAILURES_SHOWN_MAX = 40;
 

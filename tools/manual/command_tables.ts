@@ -15,6 +15,7 @@ const GROUPS = [
   "geo",
   "list",
   "stream",
+  "table",
   "json",
   "search",
   "generic",
@@ -35,6 +36,7 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
   geo: "Geospatial",
   list: "Lists",
   stream: "Streams",
+  table: "Tables",
   json: "JSON",
   search: "Search",
   generic: "Keys",
@@ -64,7 +66,9 @@ function groupText(group: string): string {
     const subcommands = listedSubcommands(command);
     return subcommands.length === 0 ? [command] : subcommands;
   });
-  if (group === "search") return syntaxTable(commands.filter((each) => !isInternal(each)));
+  if (group === "search" || group === "table") {
+    return syntaxTable(commands.filter((each) => !isInternal(each)));
+  }
   return nameList(commands);
 }
 

@@ -4,15 +4,17 @@ import { basename } from "node:path";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
 import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 
-Deno.test("the bundle has hyparquet only in the module that an import of a table loads", async () => {
+Deno.test("the bundle has hyparquet only in the modules that read a Parquet file", async () => {
   const modules = filesIn(ROOT, await currentBundle(ROOT)).filter((path) => path.endsWith(".js"));
   const containing = (text: string): string[] =>
     modules.filter((path) => Deno.readTextFileSync(ROOT + path).includes(text))
       .map((path) => basename(path));
   const decoders = containing("parquet unsupported");
-  assert.match(decoders.join(), /^table_import-\w+\.js$/);
-  assert.match(
-    containing(decoders[0]).filter((name) => name !== decoders[0]).join(),
-    /^tools-\w+\.js$/,
-  );
+  assert.equal(decoders.length, 1);
+  const importersOf = (name: string): string[] => containing(name).filter((it) => it !== name);
+  const loaders = importersOf(decoders[0]);
+  const withoutHash = (name: string): string => name.replace(/-\w+\.js$/, "");
+  const named = loaders.filter((name) => !name.startsWith("chunk-"));
+  assert.deepEqual(named.map(withoutHash).sort(), ["table_import", "table_load", "table_verify"]);
+  assert.deepEqual(named.flatMap(importersOf).map(withoutHash), ["tools", "tools", "tools"]);
 });
