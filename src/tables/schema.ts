@@ -24,6 +24,8 @@ export interface TableColumn {
   readonly type: ValueType;
   /** The nulls that were loaded. */
   readonly nullCount: number;
+  /** It has cells that are not null, but all are NaN, or lists of only nulls and NaN. */
+  readonly isBlank?: true;
   /** The length of its lists, if they all have the same. */
   readonly length?: number;
 }

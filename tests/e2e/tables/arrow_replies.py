@@ -185,6 +185,27 @@ def check_refusals():
     assert 'unsupported types: "wide"' in load("int128", code=1)
 
 
-for each in (check_pyarrow, check_matrices, check_readers, check_other_writers, check_folders, check_keys, check_refusals):
+def check_doubts():
+    def file(zone="Asia/Tokyo", unit="us", width=32, vectors=([None, 2], [3, 4])):
+        times = pyarrow.array([1, 2], pyarrow.timestamp(unit, zone))
+        embeddings = pyarrow.array(vectors, pyarrow.list_(pyarrow.float32()))
+        return write("night", pyarrow.table({"id": [1, 2], "at": times, "n": numpy.array([1, 2], f"int{width}"), "v": embeddings}))
+
+    load(file())
+    doubts = {
+        "timestamp[us, UTC] instead of": {"zone": "UTC"},
+        "timestamp[us] instead of": {"zone": None},
+        "timestamp[ms, Asia/Tokyo] instead of": {"unit": "ms"},
+        "int16 instead of int32": {"width": 16},
+        "float32[3] instead of float32[2]": {"vectors": [[1, 2, 3], None]},
+        "float32[] instead of float32[2]": {"vectors": [[1, 2], [3]]},
+        "has no values but NaN and nulls": {"vectors": [[None, numpy.nan], None]},
+    }
+    for doubt, change in doubts.items():
+        assert doubt in run("load", "t", file(**change), "--key", "id", code=1), doubt
+    run("load", "t", file(unit="ns", width=64), "--key", "id")
+
+
+for each in (check_doubts, check_pyarrow, check_matrices, check_readers, check_other_writers, check_folders, check_keys, check_refusals):
     each()
 print("ok")

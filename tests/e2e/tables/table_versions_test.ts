@@ -79,8 +79,15 @@ Deno.test("staged versions are switched together, or not at all", async () => {
   assert.deepEqual(await nights(), [1, 1]);
   await table(0, server, "switch", "users", "items");
   assert.deepEqual(await nights(), [2, 2]);
+  await table(0, server, "switch", "users", "items");
   await table(0, server, "rollback", "users", "items");
   assert.deepEqual(await nights(), [1, 1]);
+  await table(0, server, "switch", "users");
+  assert.match(
+    await table(1, server, "switch", "users", "items"),
+    /no version is staged for 'users'/,
+  );
+  assert.deepEqual(await nights(), [2, 1]);
   assert.match(await loadNight(3, "users", "--keep", "1"), /version 20270109 /);
   assert.doesNotMatch(await table(0, server, "status", "users"), /version 1\b/);
   await test.load(2, GOOD, "--no-switch", "--keep", "1");
@@ -118,6 +125,7 @@ Deno.test("a refused load keeps both versions, and names the cause", async () =>
     [{ ...GOOD, a: Float32Array.from(a) }, /"a" is float32 instead of float64/],
     [{ ...GOOD, b: a }, /"b" is float64 instead of int64/],
     [{ ...GOOD, a: a.map(() => null) }, /"a" has only nulls/],
+    [{ ...GOOD, a: [null, ...a.slice(1).fill(NaN)] }, /"a" has no values but NaN and nulls/],
   ];
   for (const [columns, error] of doubts) assert.match(await load(1, columns), error);
   assert.match(await load(1, GOOD, "--version", "2"), /--version must be above 2/);
@@ -199,7 +207,7 @@ Deno.test("status fails for a stale table, which is still served", async () => {
   await loadNight(2);
   assert.match(
     await table(0, server, "status"),
-    /^users: version 2 is served, stale after 1 d 2 h\n {2}version 2: loaded \d+ s ago, 500 rows, .*\n {4}id +int64, key\n {4}night +float32, 0 nulls\n/,
+    /^users: version 2 is served, its --max-age is 1 d 2 h\n {2}version 2: loaded \d+ s ago, 500 rows, .*\n {4}id +int64, key\n {4}night +float32, 0 nulls\n/,
   );
   await loadNight(3, "users", "--max-age", "1");
   await until("it ages", async () =>

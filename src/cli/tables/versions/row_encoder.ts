@@ -9,6 +9,7 @@ import { Cells } from "../cells.ts";
 import { ColumnCursor } from "../column.ts";
 import { shown } from "../key_check.ts";
 import type { OpenFile } from "../table.ts";
+import { hasElement, hasValue } from "./blank_columns.ts";
 import { setNullBit, writeCells } from "./fixed_cells.ts";
 import type { KeptRows } from "./kept_rows.ts";
 import { BLOCK_ROWS_MAX, KeyEncoder, KeyError } from "./key_encoder.ts";
@@ -33,6 +34,8 @@ export class RowEncoder {
   readonly layout: RowLayout;
   readonly #keys: KeyEncoder;
   readonly #nullCounts: number[];
+  /** The columns that have a value other than null and NaN. */
+  readonly #filled = new Set<Cell>();
   readonly #tails: ReadonlyMap<Cell, TailColumn>;
   readonly #tailList: readonly TailColumn[];
   #cells: WordBuffer = WordBuffer.of(0);
@@ -51,7 +54,9 @@ export class RowEncoder {
   get columns(): TableColumn[] {
     return this.layout.cells.map((cell, i): TableColumn => {
       const length = this.#tails.get(cell)?.length ?? MIXED_LENGTHS;
-      const column = { ...cell.column, nullCount: this.#nullCounts[i] };
+      const nullCount = this.#nullCounts[i];
+      const isBlank = !this.#filled.has(cell) && nullCount < this.shuffle.rowCount;
+      const column = { ...cell.column, nullCount, ...isBlank && { isBlank } };
       if (length !== MIXED_LENGTHS) return { ...column, length };
       const { form, ...plain } = column.type;
       return form === "fixed" ? { ...column, type: plain } : column;
@@ -99,6 +104,8 @@ export class RowEncoder {
         columns[i].visit(count, (page, start, end, done) => {
           const rows = { words, first: done * stride, stride };
           this.#nullCounts[i] += writeCells(rows, cell, page, start, end);
+          if (this.#filled.has(cell)) return;
+          if (hasValue(cell.column.type, page, start, end)) this.#filled.add(cell);
         });
       }
     }
@@ -108,7 +115,8 @@ export class RowEncoder {
   /** Returns the number of nulls. */
   #readTail(tail: TailColumn, cursor: ColumnCursor, count: number): number {
     const { cell, values } = tail;
-    const isList = cell.column.type.name === "list";
+    const { element } = cell.column.type;
+    let isFilled = this.#filled.has(cell);
     values.clear();
     cursor.read(count, values);
     let nullCount = 0;
@@ -116,11 +124,15 @@ export class RowEncoder {
       if (values.isNull(row)) {
         setNullBit(this.#cells.u8, 4 * row * this.layout.cellWords, cell);
         nullCount++;
-      } else if (isList) {
+        continue;
+      }
+      isFilled ||= element === undefined || hasElement(element, values, row);
+      if (element !== undefined) {
         const length = values.view.getUint32(values.startOf(row), true) % HAS_NULLS;
         tail.length = (tail.length ?? length) === length ? length : MIXED_LENGTHS;
       }
     }
+    if (isFilled) this.#filled.add(cell);
     return nullCount;
   }
 

@@ -54,6 +54,9 @@ export class TableClient implements Disposable {
         target.withLink(target.ownerOf(key), (link) => link.ask(command))
       );
     } catch (cause) {
+      if (cause instanceof ErrorReply && cause.reason.startsWith("NOPERM") && name !== "") {
+        throw new Error(`for the table '${name}', ${cause.message}`, { cause });
+      }
       if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
       const reason = cause.reason.startsWith("ERR unknown command")
         ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`

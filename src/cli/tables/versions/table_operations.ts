@@ -45,7 +45,7 @@ export const status: Operation = async (client, names, output) => {
   if (problems.length > 0) throw new Error(problems.join("; "));
 };
 
-/** Switches all tables in one command. */
+/** Switches all tables in one command. If only some would change, they would no longer match. */
 async function switchAll(
   client: TableClient,
   names: readonly string[],
@@ -53,7 +53,18 @@ async function switchAll(
   choose: (table: TableInfo) => VersionInfo,
 ): Promise<void> {
   const chosen = new Map<string, VersionInfo>();
-  for (const name of names) chosen.set(name, choose(await client.info(name)));
+  const unchanged = new Set<string>();
+  for (const name of names) {
+    const table = await client.info(name);
+    chosen.set(name, choose(table));
+    if (chosen.get(name)!.version === table.served) unchanged.add(`'${name}'`);
+  }
+  if (unchanged.size > 0 && unchanged.size < chosen.size) {
+    throw new Error(
+      `no version is staged for ${[...unchanged].join(", ")}, so no table was switched: ` +
+        "load it with --no-switch, or switch only the others",
+    );
+  }
   const pairs = [...chosen].flatMap(([name, { version }]) => [name, String(version)]);
   await client.ask(names[0], ["TABLE.SWITCH", ...pairs]);
   for (const [name, { version, age_seconds: age }] of chosen) {
@@ -65,7 +76,7 @@ function describeTable(table: TableInfo): string[] {
   const { name, served, max_age_seconds: maxAge, loading, versions } = table;
   const facts = [
     served === null ? "no version is served" : `version ${served} is served`,
-    ...maxAge === null ? [] : [`stale after ${timeText(maxAge)}`],
+    ...maxAge === null ? [] : [`its --max-age is ${timeText(maxAge)}`],
     ...loading ? ["a load is running"] : [],
   ];
   return [`${name}: ${facts.join(", ")}`, ...versions.toReversed().flatMap(describeVersion)];

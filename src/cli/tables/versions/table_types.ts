@@ -95,7 +95,8 @@ export function holdsAll(type: ValueType, old: ValueType): boolean {
   }
   if (isFloat(type) && isInteger(old) && widthOf(old) === 8) return false;
   const common = commonType(type, old);
-  return common !== null && typeText({ ...common, zone: "" }) === typeText({ ...type, zone: "" });
+  // Another zone has the same instants, but changes the hours and days that a model derives.
+  return common !== null && type.zone === old.zone && typeText(common) === typeText(type);
 }
 
 function named(name: string): ValueType | null {

@@ -17,21 +17,25 @@ export function doubtsAbout(next: VersionFacts, served: VersionFacts): string[] 
   if (served.rowCount - next.rowCount > LOST_SHARE_MAX * served.rowCount) {
     doubts.push(`it has ${next.rowCount} rows instead of ${served.rowCount}`);
   }
+  if (next.rowCount === 0) return doubts;
   const [key, oldKey] = [next, served].map(({ schema }) =>
     schema.keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyKindOf(type)})`).join(", ")
   );
   if (key !== oldKey) doubts.push(`its key is ${key} instead of ${oldKey}`);
   const columns = new Map(next.schema.columns.map((column) => [column.name, column]));
-  const remaining = served.schema.columns.filter(({ name }) => columns.has(name));
-  const moved = remaining.find(({ name }, i) => next.schema.columns[i].name !== name);
-  if (moved !== undefined) doubts.push(`it moves the column ${JSON.stringify(moved.name)}`);
+  const moved = served.schema.columns.find(({ name }, i) => next.schema.columns[i]?.name !== name);
+  if (moved !== undefined && served.schema.columns.every(({ name }) => columns.has(name))) {
+    doubts.push(`it moves the column ${JSON.stringify(moved.name)}, which --columns can undo`);
+  }
   for (const old of served.schema.columns) {
     const column = columns.get(old.name);
     const name = JSON.stringify(old.name);
     if (column === undefined) doubts.push(`it lacks the column ${name}`);
     else if (old.nullCount >= served.rowCount) continue;
-    else if (column.nullCount === next.rowCount && next.rowCount > 0) {
+    else if (column.nullCount === next.rowCount) {
       doubts.push(`its column ${name} has only nulls`);
+    } else if (column.isBlank && !old.isBlank) {
+      doubts.push(`its column ${name} has no values but NaN and nulls`);
     } else if (
       !holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length
     ) {
