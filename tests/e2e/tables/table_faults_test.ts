@@ -230,3 +230,19 @@ Deno.test("a table outlives the primary of its shard group", needs("nats-server"
   await table(0, replica, "rollback", "users");
   await table(0, replica, "verify", "users", nightFile(folder, 1, ROWS - 1));
 });
+
+Deno.test(
+  "with a second shard group, a table is refused, and can be dropped",
+  needs("nats-server"),
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const first = await cluster.primary([await cluster.add()]);
+    await table(0, first, ...loadOf(folder, 1, 500));
+    await cluster.primary([await cluster.add("--cluster-group", "2")]);
+    await untilReply(first, /^\+OK/, "CLUSTER", "GIVE", "2", "0-0");
+    await untilReply(first, /tables need a cluster of one group/, "TABLE.GET", "users", "IDS", "1");
+    assert.match(await table(1, first, ...loadOf(folder, 2, 500)), /need a cluster of one group/);
+    await table(0, first, "drop", "users");
+  },
+);
