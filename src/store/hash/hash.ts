@@ -304,8 +304,8 @@ export class Hash extends HashReader {
       if (this.isInParts) i32[this.header + D.WORDS] += location.entryWords - before;
       if (location.entryWords < before) this.#noteShortened();
     } else {
-      if (this.isInParts && large.isCrowded(shard, this.header)) {
-        // The last split has lacked memory. In a full cache a field always finds some small slot, so
+      if (this.isInParts && large.isCrowded(shard, this.header, large.OVERCROWDED_FACTOR)) {
+        // The last splits have lacked memory. In a full cache a field always finds some small slot, so
         // nothing would be evicted, and the segments would grow until they rejected all fields.
         const isSplit = this.#splitWhileCrowded();
         this.seek();

@@ -25,6 +25,8 @@ import * as S from "./segment.ts";
  */
 const FIELDS_PER_SEGMENT = 32;
 const WORDS_PER_SEGMENT = 1024;
+/** A split that lacks memory is put off until then, because growing segments often free a page. */
+export const OVERCROWDED_FACTOR = 2;
 const MERGE_DIVISOR = 3;
 /**
  * The most segments that one change splits or merges. The largest inline values cause three splits.
@@ -48,10 +50,12 @@ export function segmentsFor(fields: number, words: number): number {
   return Math.min(D.SEGMENTS_MAX, Math.max(1, Math.ceil(segments)));
 }
 
-export function isCrowded(shard: Shard, header: number): boolean {
+/** Whether the segments are on average more than `factor` times as full as they should be. */
+export function isCrowded(shard: Shard, header: number, factor: number = 1): boolean {
   const i32 = shard.i32, segments = i32[header + D.SEGMENTS];
-  return segments < D.SEGMENTS_MAX && (i32[header + D.FIELDS] > segments * FIELDS_PER_SEGMENT ||
-    i32[header + D.WORDS] >>> 0 > segments * WORDS_PER_SEGMENT);
+  const room = segments * factor;
+  return segments < D.SEGMENTS_MAX && (i32[header + D.FIELDS] > room * FIELDS_PER_SEGMENT ||
+    i32[header + D.WORDS] >>> 0 > room * WORDS_PER_SEGMENT);
 }
 
 function isSparse(shard: Shard, header: number): boolean {
