@@ -46,7 +46,8 @@ for (const [path, request] of REQUESTS) {
     `2,000 slow readers of ${path} fit 256 MiB`,
     needsAll(needsLinux("/proc"), needs("python3")),
     async () => {
-      const flags = ["--memory-limit", "256mb", "--maxmemory", "0"];
+      // On a busy machine the readers take over a minute, after which a check would call the model.
+      const flags = ["--memory-limit", "256mb", "--maxmemory", "0", "--proxy-revalidate", "1h"];
       await using setup = await startProxy({ workers: 1, flags });
       const { model, proxy, server } = setup;
       const long = JSON.stringify(wholeAnswer("chat/completions", "id", ["x".repeat(250_000)]));
