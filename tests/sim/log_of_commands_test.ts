@@ -158,9 +158,10 @@ Deno.test("a copy of a large hash that runs out of memory is rejected and not lo
   assert.match(logged.run(command("COPY", "large", "copied")), /^-OOM /);
   assert.equal(logged.state, before);
   assert.equal(logged.replayed(1), before);
-  // These may overdraw the memory.
-  assert.equal(logged.run(command("RENAME", "large", "other")), "+OK\r\n");
-  const copy = command("MULTI") + command("COPY", "other", "copied") + command("EXEC");
+  // These may overdraw the memory. A transaction that adds data must start within it.
+  const copy = command("MULTI") + command("COPY", "large", "copied") + command("EXEC");
   assert.match(logged.run(copy), /:1\r\n$/);
+  assert.equal(logged.run(command("DEL", "large")), ":1\r\n");
+  assert.equal(logged.run(command("RENAME", "copied", "other")), "+OK\r\n");
   assert.equal(logged.replayed(1), logged.state);
 });

@@ -57,13 +57,13 @@ const INDEX: string = "FT.CREATE i PREFIX 1 doc SCHEMA g TAG";
 const SECOND_DATABASE: string = "SELECT 2; MSET [f# {pad}]";
 const VERSION_ID: string = "0".repeat(16);
 const LOADING: string = `TABLE.LOAD BEGIN t ${VERSION_ID}`;
-const EMPTY_TABLE: string =
-  `${LOADING}; ${emptyVersion()}; TABLE.LOAD COMMIT t ${VERSION_ID} 1 0 0`;
+const TABLE: string = `${LOADING}; ${tableVersion()}; TABLE.LOAD COMMIT t ${VERSION_ID} 1 32 1`;
 
-/** Returns a script that stores the schema and the one page of a table without rows. */
-function emptyVersion(): string {
+/** Returns a script that stores the schema and the one page of a table whose one row has the ID 1. */
+function tableVersion(): string {
   const scheme = new PageScheme(VERSION_ID, 1, 0);
-  const page = new Int32Array(scheme.headerWords).fill(scheme.headerWords);
+  const row = [1, 0, 0, 0, 0];
+  const page = Int32Array.of(0, 0, scheme.headerWords + row.length, ...row);
   scheme.seal(page, 0, 0);
   const bytes = Array.from(new Uint8Array(page.buffer), (byte, i) => `SET u8 ${8 * i} ${byte}`);
   const columns = [{ name: "x", type: { name: "int64" }, nullCount: 0 }];
@@ -344,9 +344,9 @@ export const DATASETS: readonly Dataset[] = [{
       `${SECOND_DATABASE}; FLUSHDB ASYNC`,
       "FLUSHALL ASYNC",
       `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID}`,
-      `TABLE.DROP t; ${EMPTY_TABLE}`,
-      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.SWITCH t 1`,
-      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.ERASE t IDS 1`,
+      `TABLE.DROP t; ${TABLE}`,
+      `TABLE.DROP t; ${TABLE}; TABLE.SWITCH t 1`,
+      `TABLE.DROP t; ${TABLE}; TABLE.ERASE t IDS 1`,
     ]),
     ...rows("N", "edits", [
       `${SECOND_DATABASE}; FLUSHDB SYNC`,
@@ -355,7 +355,7 @@ export const DATASETS: readonly Dataset[] = [{
       `TABLE.DROP t; ${LOADING}`,
       `TABLE.DROP t; ${LOADING}; TABLE.LOAD RESERVE t ${VERSION_ID} 1 1`,
       `TABLE.DROP t; ${LOADING}; TABLE.LOAD ABORT t ${VERSION_ID}`,
-      `TABLE.DROP t; ${EMPTY_TABLE}; TABLE.DROP t`,
+      `TABLE.DROP t; ${TABLE}; TABLE.DROP t`,
       INDEX,
       `${INDEX}; FT.ALTER i SCHEMA ADD n NUMERIC`,
       `${INDEX}; FT.DROPINDEX i`,
