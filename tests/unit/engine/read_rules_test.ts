@@ -145,6 +145,9 @@ Deno.test("every write replies after a soft-ttl miss as it does for an absent ke
     }
     assert.equal(replies[0], replies[1], words.join(" "));
   }
+  // The first commands' keys have expired by now, and a recovery does not load such keys.
+  for (let i = 0; i < 16; i++) await other.run(`EXPIRE llm:${i} 1 GT`);
+  logged.write();
   assertRecovered();
 });
 
