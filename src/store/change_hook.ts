@@ -9,7 +9,7 @@ import { hasInterestIn } from "./interests.ts";
 import * as L from "./layout.ts";
 import { databaseOf, keyBytesOf, keyStartOf, typeOf } from "./record.ts";
 import type { Shard } from "./shard.ts";
-import { noteChange } from "./tables/watch_table.ts";
+import { noteChange } from "./shared_state/watch_table.ts";
 
 /** Reports that a command changed the key. */
 export function notifyChange(shard: Shard, event: ChangeEvent, key: KeyRange): void {

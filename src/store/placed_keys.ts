@@ -6,7 +6,7 @@ import { visitKeys } from "./buckets/key_visits.ts";
 import { scanDatabase } from "./scans.ts";
 import type { Shard } from "./shard.ts";
 import * as lock from "./shard_lock.ts";
-import { STRIPE_COUNT, stripeOfHash } from "./tables/change_marks.ts";
+import { STRIPE_COUNT, stripeOfHash } from "./shared_state/change_marks.ts";
 
 type Visitor = (shard: Shard, ref: number) => void;
 

@@ -9,7 +9,7 @@ import type { ChangeListeners } from "./change_listeners.ts";
 import { sketchBlocksMax, sketchEnd } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
 import type { SchemaTable } from "./rows/schema_table.ts";
-import type { PlacementTable } from "./tables/placement_table.ts";
+import type { PlacementTable } from "./shared_state/placement_table.ts";
 
 /** Arena bytes per bucket. With this ratio, the index can hold as many keys as fit in the arena. */
 const BYTES_PER_BUCKET = 128;

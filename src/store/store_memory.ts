@@ -7,9 +7,9 @@ import { type BankMemory, Banks, createBankMemory } from "./memory/bank.ts";
 import { chargeIndex } from "./buckets/bucket_index.ts";
 import { ChangeListeners } from "./change_listeners.ts";
 import * as L from "./layout.ts";
-import { createLeaseMemory, LEASE_TABLE_BYTES } from "./tables/lease_table.ts";
+import { createLeaseMemory, LEASE_TABLE_BYTES } from "./shared_state/lease_table.ts";
 import { createEvictionMemory } from "./eviction/eviction_state.ts";
-import { createLongScriptMemory } from "./tables/long_script_table.ts";
+import { createLongScriptMemory } from "./shared_state/long_script_table.ts";
 import {
   createSchemaMemory,
   type SchemaMemory,
@@ -19,13 +19,13 @@ import {
 import { createShardMemories, Shard, shardBytes, type ShardMemory } from "./shard.ts";
 import { createSlotCountMemory } from "./slot_counts.ts";
 import { keyCapacity, planStore, schemaCapacityBytes, type StoreSizing } from "./store_plan.ts";
-import { createStringTableMemory, STRING_TABLE_BYTES } from "./tables/string_table.ts";
-import { createWaitMemory, waitTableBytes } from "./tables/wait_table.ts";
-import { createDiskMemory, type DiskOptions } from "./tables/disk_state.ts";
-import { createRuleStateMemory } from "./tables/rule_state.ts";
-import { createPlacementMemory, PlacementTable } from "./tables/placement_table.ts";
-import { createChangeMarkMemory } from "./tables/change_marks.ts";
-import { createRenameGateMemory } from "./tables/rename_gate.ts";
+import { createStringTableMemory, STRING_TABLE_BYTES } from "./shared_state/string_table.ts";
+import { createWaitMemory, waitTableBytes } from "./shared_state/wait_table.ts";
+import { createDiskMemory, type DiskOptions } from "./shared_state/disk_state.ts";
+import { createRuleStateMemory } from "./shared_state/rule_state.ts";
+import { createPlacementMemory, PlacementTable } from "./shared_state/placement_table.ts";
+import { createChangeMarkMemory } from "./shared_state/change_marks.ts";
+import { createRenameGateMemory } from "./shared_state/rename_gate.ts";
 
 /** The buffers that are posted to each thread that uses the store. */
 export interface StoreMemory {

@@ -15,7 +15,7 @@ import { entryBytes } from "./memory/value_memory.ts";
 import { recordsOfHash } from "./placed_keys.ts";
 import * as record from "./record.ts";
 import type { Shard } from "./shard.ts";
-import { noteChange } from "./tables/watch_table.ts";
+import { noteChange } from "./shared_state/watch_table.ts";
 import { valueTypeOf } from "./value_types.ts";
 
 /**

@@ -12,7 +12,7 @@ import { assertWriteLocked } from "../lock_checks.ts";
 import { expiresAtMsOf, isExpired, typeOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import { type ValueType, valueTypeOf } from "../value_types.ts";
-import { noteChange } from "../tables/watch_table.ts";
+import { noteChange } from "../shared_state/watch_table.ts";
 import type { FieldTest } from "../hash/field_expiry.ts";
 import { grown } from "../../bytes/grown_array.ts";
 

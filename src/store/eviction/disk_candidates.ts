@@ -18,7 +18,7 @@ import {
   type DiskState,
   NO_CANDIDATES,
   ONLY_CANDIDATES,
-} from "../tables/disk_state.ts";
+} from "../shared_state/disk_state.ts";
 import { staleness } from "./access.ts";
 import { type ExemptionTest, isProtected } from "./evictable_keys.ts";
 import { moveToDisk } from "../entries.ts";

@@ -4,8 +4,8 @@ import type { AccessClock } from "./access_clock.ts";
 import type { Account } from "../memory/account.ts";
 import type { EvictionState } from "./eviction_state.ts";
 import type { CacheRules } from "../../config/cache_rules.ts";
-import type { DiskState } from "../tables/disk_state.ts";
-import type { RuleState } from "../tables/rule_state.ts";
+import type { DiskState } from "../shared_state/disk_state.ts";
+import type { RuleState } from "../shared_state/rule_state.ts";
 
 /** Receives removals in order to log them. Called under the shard's lock. */
 export interface VictimSink {

@@ -24,7 +24,7 @@ import type { Choice } from "./victim_choice.ts";
 import { hasFewCandidates } from "./victim_pool.ts";
 import { mutating } from "../mutation.ts";
 import { CacheRules } from "../../config/cache_rules.ts";
-import type { DiskEvictionCause } from "../tables/disk_state.ts";
+import type { DiskEvictionCause } from "../shared_state/disk_state.ts";
 import { freePending } from "../pending_frees.ts";
 import { PendingMemory } from "./pending_memory.ts";
 import type { EvictableStore, VictimSink } from "./evictable_store.ts";

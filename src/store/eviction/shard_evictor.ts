@@ -35,7 +35,7 @@ import {
   sampleKeysOf,
 } from "./victim_choice.ts";
 import { type Candidate, KEYS_PER_SHARD_MAX } from "./victim_pool.ts";
-import type { DiskEvictionCause } from "../tables/disk_state.ts";
+import type { DiskEvictionCause } from "../shared_state/disk_state.ts";
 import { evictionCause, exemptionWithDisk, releaseBacked } from "./disk_candidates.ts";
 import { freePending } from "../pending_frees.ts";
 import { sweepExpired } from "../buckets/expiry_sweep.ts";

@@ -51,7 +51,7 @@ import { NodeLink } from "../../../src/cluster/routing/node_link.ts";
 import { createNodeInboxes } from "../../../src/process/node_inboxes.ts";
 import { StoppedClock } from "../stopped_clock.ts";
 import { READ_BUFFER_BYTES_FULL_MAX } from "../../../src/server/tcp/read_buffer.ts";
-import type { DiskOptions } from "../../../src/store/tables/disk_state.ts";
+import type { DiskOptions } from "../../../src/store/shared_state/disk_state.ts";
 
 // Tests run commands synchronously, so they cannot wait for this.
 await keepingMessages(

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createInboxMemory } from "../../../src/process/inbox.ts";
 import { Interpreter } from "../../../src/scripts/interpreter.ts";
 import { Store } from "../../../src/store/store.ts";
-import { WaitTable } from "../../../src/store/tables/wait_table.ts";
+import { WaitTable } from "../../../src/store/shared_state/wait_table.ts";
 import { RowTree } from "../../../src/store/stream/row_tree.ts";
 import { countCalls } from "../../support/call_counts.ts";
 import { EngineClient, errorOf } from "../../support/engine/engine_client.ts";

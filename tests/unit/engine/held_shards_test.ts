@@ -5,7 +5,7 @@ import type { Store } from "../../../src/store/store.ts";
 import {
   createPlacementMemory,
   PlacementTable,
-} from "../../../src/store/tables/placement_table.ts";
+} from "../../../src/store/shared_state/placement_table.ts";
 
 Deno.test("HeldShards locks each shard once in ascending order, and releases in reverse", () => {
   const all = [...Array(128).keys()], calls: number[] = [];

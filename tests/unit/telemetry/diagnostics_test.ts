@@ -1,7 +1,7 @@
 // INFO, STATS and CLIENT INFO report what the commands before them did.
 import assert from "node:assert/strict";
 import { ERROR_CODES_MAX } from "../../../src/limits.ts";
-import { EVICTABLE_TEXTS_MAX } from "../../../src/store/tables/string_table.ts";
+import { EVICTABLE_TEXTS_MAX } from "../../../src/store/shared_state/string_table.ts";
 import {
   createLabelledMemory,
   LabelledCounters,

@@ -5,7 +5,7 @@ import {
   EVICTABLE_TEXTS_MAX,
   StringTable,
   StringTableCursor,
-} from "../../../../src/store/tables/string_table.ts";
+} from "../../../../src/store/shared_state/string_table.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
