@@ -15,4 +15,6 @@ export const PREVIOUS_FORMAT_LEVEL = 5;
  * snapshots have blocks. A replica never evicts, so all nodes must pack the same rows.
  */
 export const ROW_BLOCKS_LEVEL = 6;
+/** From this level on, a cluster may hold tables, whose pages an earlier release would evict. */
+export const TABLES_LEVEL = 7;
 export const LATEST_FORMAT_LEVEL: number = ROW_BLOCKS_LEVEL;

@@ -5,6 +5,8 @@ import {
   ERROR_CODES_MAX,
   MODEL_LABEL_BYTES_MAX,
   MODEL_LABELS_MAX,
+  TABLE_LABEL_BYTES_MAX,
+  TABLE_LABELS_MAX,
 } from "../../limits.ts";
 import { REASON_KINDS } from "../proxy_reasons.ts";
 import { fixed, type MetricNames, plain } from "./metric_names.ts";
@@ -157,6 +159,13 @@ export const LABELLED_ROWS = {
     label: "reason", valuesMax: REASON_KINDS.length + 64, valueBytesMax: 136, reserved: REASON_KINDS, section: "Proxy",
     counters: {
       count: { help: "Misses, bypasses and unstored answers of the proxy, by reason.", prometheus: "mayfly_proxy_miss_reasons_total" },
+    },
+  },
+  tables: {
+    label: "table", valuesMax: TABLE_LABELS_MAX, valueBytesMax: TABLE_LABEL_BYTES_MAX, section: "Stats",
+    counters: {
+      hits: { help: "IDs that TABLE.GET found.", prometheus: "mayfly_table_hits_total" },
+      misses: { help: "IDs that TABLE.GET did not find.", prometheus: "mayfly_table_misses_total" },
     },
   },
 } as const satisfies Record<string, LabelledRows>;
