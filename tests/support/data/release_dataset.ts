@@ -12,7 +12,7 @@ import { CENTURY_S, columnCase, FAR_MS, relativeCase, tableCase } from "./releas
  * The fixtures, oldest first. Each also holds the cases of those before it. The first two releases
  * both report version 0.1.0, so the second is named after its commit.
  */
-export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0", "0.10.0"] as const;
+export const RELEASES = ["0.1.0", "0.1.0-6f1db59", "0.4.0", "0.9.0", "0.10.0", "0.11.0"] as const;
 /** `next` is the release that has no fixtures yet. */
 export type Release = (typeof RELEASES)[number] | "next";
 
