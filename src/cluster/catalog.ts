@@ -17,7 +17,7 @@ import {
   withNewerPassword,
 } from "../acl/configured_password.ts";
 import { DEFAULT_USER } from "../acl/users.ts";
-import { FIRST_FORMAT_LEVEL, ROW_BLOCKS_LEVEL } from "../process/format_levels.ts";
+import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { Store } from "../store/store.ts";
 import type { ControlRecord } from "./batch_sender.ts";
@@ -146,10 +146,7 @@ export class Catalog {
     const { scripts, versions = [], formatLevel } = changes;
     const users = this.#usersInForce(changes);
     const { store, users: userText, onUsersChanged, onVersionChanged } = this.#options;
-    if (formatLevel !== undefined) {
-      this.#options.clusterState.formatLevel = formatLevel;
-      store.allowsRowBlocks = formatLevel >= ROW_BLOCKS_LEVEL;
-    }
+    if (formatLevel !== undefined) this.#options.clusterState.formatLevel = formatLevel;
     for (const line of this.#options.versions.merge(versions) ?? []) onVersionChanged(line);
     for (const [sha1, text] of scripts) {
       if (text === null) store.scripts.remove(sha1);

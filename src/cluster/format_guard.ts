@@ -3,7 +3,7 @@
 //
 // Heartbeats carry the highest level that each node supports. The level is logged before the first
 // write that depends on it. The first primary of group 1 gives a new cluster the latest level, and
-// other groups take the level of their first slots.
+// other groups take the level of the slots that they get, which go only to nodes that support it.
 import { SUSPECT_MS } from "../limits.ts";
 import {
   FIRST_FORMAT_LEVEL,
@@ -53,17 +53,14 @@ export class FormatGuard {
 
   /** Raises the level at an operator's request. Returns an error message, or null. */
   async raise(level: number): Promise<string | null> {
-    const { clusterState, isPrimary, install, flush, serverLog } = this.#options;
+    const { clusterState, heartbeats, isPrimary, install, flush, serverLog } = this.#options;
     await sleep(Math.max(0, this.#heardAllAtMs - performance.now()));
     if (!isPrimary()) return NOT_PRIMARY;
     const current = clusterState.formatLevel;
     if (level < current) return `the format level is ${current}, and cannot be lowered`;
     if (level > current) {
-      const older = this.#nodesBelow(level);
-      if (older.length > 0) {
-        return `format level ${level} needs a newer release on ${older.join(", ")}: upgrade ` +
-          "every node first";
-      }
+      const refusal = refusalOf(heartbeats.knownNodes, level);
+      if (refusal !== null) return refusal;
       install(level);
       serverLog("info", `raising the shard group's format level to ${level} on request`);
     }
@@ -72,10 +69,16 @@ export class FormatGuard {
 
   /** Sets the level that this primary writes. Call it before its first write. */
   becomePrimary(isNewCluster: boolean): void {
-    const { clusterState, install } = this.#options;
-    if (isNewCluster && this.#nodesBelow(LATEST_FORMAT_LEVEL).length === 0) {
+    const { clusterState, heartbeats, install } = this.#options;
+    if (isNewCluster && refusalOf(heartbeats.knownNodes, LATEST_FORMAT_LEVEL) === null) {
       install(LATEST_FORMAT_LEVEL);
     } else if (clusterState.formatLevel < PREVIOUS_FORMAT_LEVEL) install(PREVIOUS_FORMAT_LEVEL);
+  }
+
+  /** Returns why the nodes of another group cannot hold this group's keys, or null. */
+  refusalToSend(group: number): string | null {
+    const { heartbeats, clusterState } = this.#options;
+    return refusalOf(heartbeats.knownNodesOf(group), clusterState.formatLevel);
   }
 
   /** Stops a node that has been rolled back to a release before its group's level. */
@@ -106,13 +109,17 @@ export class FormatGuard {
     }
     return false;
   }
+}
 
-  /** Returns addresses. A silent node counts until it is forgotten, because it may return. */
-  #nodesBelow(level: number): string[] {
-    return this.#options.heartbeats.knownNodes
-      .filter((node) => node.condition !== "gone" && !supports(node, level))
-      .map(({ address }) => address);
-  }
+/**
+ * Returns an error that names the nodes which lack `level`, or null. A silent node counts until it is
+ * forgotten, because it may return.
+ */
+function refusalOf(nodes: readonly Heartbeat[], level: number): string | null {
+  const older = nodes.filter((node) => node.condition !== "gone" && !supports(node, level));
+  if (older.length === 0) return null;
+  const addresses = older.map(({ address }) => address).join(", ");
+  return `format level ${level} needs a newer release on ${addresses}: upgrade every node first`;
 }
 
 function supports({ formatLevelMax = FIRST_FORMAT_LEVEL }: Heartbeat, level: number): boolean {

@@ -128,6 +128,7 @@ export class Node implements StateActions {
       log: (record) => sender.append({ kind: BATCH_SLOTS, text: JSON.stringify(record) }),
       send: () => sender.send(),
       isPacking: () => this.#packing.delaysImport(),
+      refusalToSend: (peer) => this.format.refusalToSend(peer),
       catalog: () => catalog.contents,
       catalogVersion: () => this.#catalogVersion ?? -1,
       installCatalog: (update) => this.#installCatalog(update),

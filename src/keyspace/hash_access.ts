@@ -324,7 +324,7 @@ export class HashAccess extends HashReader {
       // TTLs could move a whole table to larger slots, which is too much for the overdraft. A
       // transaction or script keeps it, so that no value loses the TTL that follows it.
       if (store.account.isOverdrawn && !store.isHolding) store.account.overdraft = NO_OVERDRAFT;
-      if (this.hash.takesTtls(count) || !this.#hasAnyField(from, count)) return true;
+      if (this.hash.takesTtl || !this.#hasAnyField(from, count)) return true;
       if (!this.#expand()) return false;
     }
     const mayOverdraw = store.account.overdraft !== NO_OVERDRAFT;
@@ -576,7 +576,7 @@ export class HashAccess extends HashReader {
     const bytes = words * 4 + longBytes;
     if (!c.hasLogSpace(bytes + fields.length * LOG_BYTES_PER_FIELD)) return false;
     const key = c.key(keyIndex), shard = c.store.shardOf(key.hash);
-    const row = c.store.allowsRowBlocks ? restoredRow(fields, c.nowMs) : null;
+    const row = c.store.sharesNames ? restoredRow(fields, c.nowMs) : null;
     // HSETROWS packs rows of any width, so a restored table needs the same.
     const packed = row === null
       ? DECLINED

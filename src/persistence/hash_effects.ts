@@ -1,17 +1,10 @@
 // Encodes a stored hash as effects: all at once, or in steps for a snapshot.
-import { MERGE_FIELDS, REMOVE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts";
+import { MERGE_FIELDS, VALUE_HASH } from "../wal/effect_kinds.ts";
 import { EFFECT_OVERHEAD_BYTES, FIELD_OVERHEAD_BYTES } from "../wal/record.ts";
 import { EffectWriter } from "../wal/encoding/effect_writer.ts";
 import { SNAPSHOT_BYTES_PER_HOLD, SNAPSHOT_FIELDS_PER_HOLD } from "../limits.ts";
-import {
-  type AbsentNames,
-  type Hash,
-  isOutsideName,
-  record,
-  type Shard,
-  StoredRow,
-} from "../store/store.ts";
-import { keyOfRecord, openMerge, openPut } from "./effect_headers.ts";
+import { type Hash, isOutsideName, record, type Shard, StoredRow } from "../store/store.ts";
+import { openMerge, openPut } from "./effect_headers.ts";
 import type { BlockSink, PinnedElement } from "./pinned_element.ts";
 import { RowBlocks } from "./row_blocks.ts";
 import { writeName, writeShared } from "./shared_bytes.ts";
@@ -19,7 +12,6 @@ import { writeName, writeShared } from "./shared_bytes.ts";
 /** Implements `ValueEncoder`. The caller must hold the shard's lock. */
 export class HashEffects {
   readonly #hash: Hash;
-  readonly #absent: AbsentNames;
   readonly #row = new StoredRow();
   readonly #blocks = new RowBlocks();
   #writer!: EffectWriter;
@@ -32,9 +24,8 @@ export class HashEffects {
   readonly #add = (hash: Hash): void => this.#addField(hash);
 
   /** `hash` must be a cursor that nothing else uses. */
-  constructor(hash: Hash, absent: AbsentNames) {
+  constructor(hash: Hash) {
     this.#hash = hash;
-    this.#absent = absent;
   }
 
   /** Whether the hash is too large to copy in one lock hold. */
@@ -66,25 +57,6 @@ export class HashEffects {
     const lengthAt = openPut(writer, shard, ref, VALUE_HASH);
     for (hash.rewind(); hash.next();) this.#addField(hash);
     writer.endPut(lengthAt, this.#referredBytes);
-    return this.#end(before);
-  }
-
-  /**
-   * Like `put()`, but keeps a packed row's absent names where blocks are not allowed. The put has them
-   * as empty fields, each after its predecessor in the schema, and a second effect removes them.
-   */
-  putInSnapshot(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean {
-    if (!this.#absent.open(shard, ref)) return this.put(writer, shard, ref, nowMs);
-    const hash = this.#hash;
-    const before = this.#begin(writer, shard, ref, nowMs);
-    const lengthAt = openPut(writer, shard, ref, VALUE_HASH);
-    this.#addAbsentRun(0);
-    for (hash.rewind(); hash.next();) {
-      this.#addField(hash);
-      this.#addAbsentRun(hash.rowPosition + 1);
-    }
-    writer.endPut(lengthAt);
-    this.#removeAbsent(shard, ref);
     return this.#end(before);
   }
 
@@ -149,31 +121,6 @@ export class HashEffects {
     }
     this.#referredBytes += lengthBytes;
     this.#refer!(shard.number, hash.blockPage, lengthBytes);
-  }
-
-  /** Writes the absent names from position `from` up to the next field, as empty fields. */
-  #addAbsentRun(from: number): void {
-    for (let position = from; this.#absent.has(position); position++) {
-      this.#writeAbsentName(position);
-      this.#writer.time(0);
-      this.#writer.binHeader(0);
-    }
-  }
-
-  #removeAbsent(shard: Shard, ref: number): void {
-    const absent = this.#absent;
-    this.#writer.reserve(EFFECT_OVERHEAD_BYTES + record.keyBytesOf(shard, ref));
-    this.#writer.elements(REMOVE_FIELDS, keyOfRecord(shard, ref), absent.count);
-    for (let position = 0; position < absent.width; position++) {
-      if (absent.has(position)) this.#writeAbsentName(position);
-    }
-  }
-
-  /** Also reserves space for the rest of an empty field. */
-  #writeAbsentName(position: number): void {
-    const bytes = this.#absent.bytesAt(position);
-    this.#writer.reserve(FIELD_OVERHEAD_BYTES + bytes);
-    this.#writer.binWords(this.#hash.shard.schemas.i32, this.#absent.wordAt(position), bytes);
   }
 
   #end(before: number): boolean {

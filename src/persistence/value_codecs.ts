@@ -3,7 +3,6 @@
 // Strings, the most common values in a cache, have no codec. The recorder, the snapshot writer and
 // the loader copy, pin or compress their bytes directly.
 import {
-  AbsentNames,
   type KeyRange,
   type Shard,
   type Store,
@@ -43,8 +42,6 @@ export interface ValueEncoder {
     nowMs: number,
     refer?: BlockSink,
   ): boolean;
-  /** Replaces `put()` in a snapshot. It may write further effects, which must stay in one record. */
-  putInSnapshot?(writer: EffectWriter, shard: Shard, ref: number, nowMs: number): boolean;
   /**
    * Writes a merge effect for one step of a scan, starting at `cursor`. Elements in blocks are
    * added to `pinned` instead. The steps can be applied in any order. Returns the next cursor, or 0
@@ -95,7 +92,7 @@ const VALUE_CODECS: Readonly<Record<number, ValueCodec>> = {
     decoder: (store) => new SetLoader(store),
   },
   [TYPE_HASH]: {
-    encoder: (store) => new HashEffects(store.createHash(), new AbsentNames(store.shards)),
+    encoder: (store) => new HashEffects(store.createHash()),
     decoder: (store) => new HashLoader(store),
   },
   [TYPE_LIST]: {

@@ -7,14 +7,9 @@
 /** The level of a log or a backup that names none. */
 export const FIRST_FORMAT_LEVEL = 1;
 /** The only earlier release whose nodes may share a cluster with this one's. */
-export const PREVIOUS_RELEASE = "0.10.0";
+export const PREVIOUS_RELEASE = "0.11.0";
 /** The highest level of that release, which no release before it supports. */
-export const PREVIOUS_FORMAT_LEVEL = 5;
-/**
- * From this level on, rows may have float cells, long texts and many long names, and the log and the
- * snapshots have blocks. A replica never evicts, so all nodes must pack the same rows.
- */
-export const ROW_BLOCKS_LEVEL = 6;
+export const PREVIOUS_FORMAT_LEVEL = 6;
 /** From this level on, a cluster may hold tables, whose pages an earlier release would evict. */
 export const TABLES_LEVEL = 7;
-export const LATEST_FORMAT_LEVEL: number = ROW_BLOCKS_LEVEL;
+export const LATEST_FORMAT_LEVEL: number = TABLES_LEVEL;

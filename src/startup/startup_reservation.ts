@@ -47,7 +47,6 @@ export function storeOptions(
     countsSlots: cluster !== null,
     // A replica never evicts, so it must be as dense as its primary.
     sharesNames: sharesHashNames || cluster !== null,
-    allowsRowBlocks: cluster === null,
   };
 }
 

@@ -145,13 +145,11 @@ export const LAZY_VALUES_FREED = 7;
 export const SHARED_NAME_BYTES = 8;
 /** The total size of the small hashes that were created or changed their form without being packed, or on a host. */
 export const UNPACKED_BYTES = 9;
-/** An upper bound on the effects by which a snapshot removes the absent names of packed rows. */
-export const REMOVAL_BYTES = 10;
 /** The number of members in integer sets, whose digits take more space in a file. */
-export const INTEGER_MEMBERS = 11;
+export const INTEGER_MEMBERS = 10;
 /** An upper bound on the members of sorted sets. It still includes those of deleted keys. */
-export const SCORED_MEMBERS = 12;
-export const COUNTS_LENGTH = 13;
+export const SCORED_MEMBERS = 11;
+export const COUNTS_LENGTH = 12;
 
 // ---- buckets -----------------------------------------------------------------------------------
 // A bucket is one cache line of 16 words: 6 hashes, the overflow bucket's number, 6 record

@@ -1,6 +1,5 @@
 // Upper bounds on the size of a snapshot, from the shards' totals.
 import * as L from "./layout.ts";
-import { sampleBytesMax } from "./rows/absent_names.ts";
 import type { Shard } from "./shard.ts";
 
 /** A member of 4 or 8 bytes becomes up to 11 or 20 characters, and their length. */
@@ -12,7 +11,7 @@ const ELEMENT_BYTES_MIN = 8;
 
 /** Returns the keys' memory without compression and shared names, plus what files spell out. */
 export function snapshotBytesOf(shards: readonly Shard[]): number {
-  let bytes = absentNameBytesOf(shards);
+  let bytes = 0;
   for (const { words, counts } of shards) {
     const units = words[L.PAGES_USED] * L.PAGE_UNITS - words[L.FREE_SLOT_UNITS] +
       words[L.COMPRESSED_UNITS];
@@ -32,17 +31,10 @@ export function snapshotBytesMaxOf(shards: readonly Shard[]): number {
 
 /**
  * Returns the most that the rows' names and cells add to a snapshot, beyond the last one and the log.
- * A block repeats few of them, unless the rows of many tables alternate. Without blocks, the puts and
- * removals of absent names are all that no log has.
+ * A block repeats few of them, unless the rows of many tables alternate.
  */
 export function unloggedNameBytesOf(shards: readonly Shard[]): number {
-  return shards[0].schemas.allowsBlocks
-    ? sum(shards, L.SHARED_NAME_BYTES)
-    : absentNameBytesOf(shards) + sum(shards, L.REMOVAL_BYTES);
-}
-
-function absentNameBytesOf(shards: readonly Shard[]): number {
-  return shards[0].schemas.allowsBlocks ? 0 : sampleBytesMax(shards) + sum(shards, L.REMOVAL_BYTES);
+  return sum(shards, L.SHARED_NAME_BYTES);
 }
 
 function sum(shards: readonly Shard[], count: number): number {

@@ -69,8 +69,6 @@ export interface StoreOptions extends StoreSizing {
   readonly countsSlots?: boolean;
   /** Whether hashes with the same fields share their names from the start. The default is true. */
   readonly sharesNames?: boolean;
-  /** False in a cluster, where the format level decides. */
-  readonly allowsRowBlocks?: boolean;
   /** For tests: a fixed key for the hash function. */
   readonly hashKey?: readonly [number, number];
   /** For tests: the initial value of each shard's lock word. */
@@ -135,7 +133,6 @@ export function createStoreMemory(options: StoreOptions): StoreMemory {
   const shards = openShards(memory, new ChangeListeners());
   const { schemas } = shards[0];
   schemas.isOn = options.sharesNames ?? !isKeysOnly;
-  schemas.allowsBlocks = schemas.isOn && options.allowsRowBlocks !== false;
   for (const shard of shards) {
     shard.words[L.LOCK] = options.lockStart ?? 0;
     chargeIndex(shard);

@@ -51,7 +51,6 @@ import { unusedPasswordWarning } from "../acl/configured_password.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
 import { REQUEST_STOP } from "../wal/wal_state.ts";
-import { mayHaveBlocks } from "../wal/files/block_files.ts";
 import { recover } from "../wal/recovery/recovery.ts";
 import { Ring } from "../wal/ring.ts";
 import { bindLibc } from "../runtime/libc.ts";
@@ -387,7 +386,6 @@ function loadDirectory(
     throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
   }
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
-  store.allowsRowBlocks = mayHaveBlocks(disk);
   const replay = new ExpiringReplay(disk, store, loader, maxmemoryBytes, Date.now());
   const result = recover(disk, replay);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);

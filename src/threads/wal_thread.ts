@@ -73,7 +73,7 @@ async function run(start: LogThreadStart): Promise<void> {
   if ("error" in loaded) return fail(loaded.error);
   const { ok } = loaded, serverId = ok.serverId ?? crypto.getRandomValues(new Uint8Array(16));
   const firstSequence = ok.nextSequence, parts = new StoreParts(store);
-  const hasBlocks = store.allowsRowBlocks;
+  const hasBlocks = store.sharesNames;
   const writer = new LogWriter({ disk, ring, parts, serverId, firstSequence, hasBlocks });
   // Workers may write the WAL in place once a segment is open. Hold the writer's role, so that they
   // do not write before the initial evictions are written.

@@ -3,7 +3,6 @@
 //
 // Clients change definitions only on groups that have slots. A group without slots may thus hold
 // outdated ones, and replaces them with its sources'. A group with slots only adds what it lacks.
-import { PREVIOUS_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import type { Store } from "../../store/store.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { EFFECT_OVERHEAD_BYTES } from "../../wal/record.ts";
@@ -67,8 +66,8 @@ export class DefinitionAdoption {
     const scripts = changes.filter(({ kind }) => kind === "script")
       .map(({ name }) => [name, offered.get(`script 0 ${name}`)?.text ?? null] as const);
     const { users, passwordRecord, versions } = source.catalog;
-    const offeredLevel = Math.max(source.catalog.formatLevel ?? 0, PREVIOUS_FORMAT_LEVEL);
-    const formatLevel = mirrors ? offeredLevel : Math.max(offeredLevel, catalog().formatLevel ?? 0);
+    // The level never falls, because keys from another source may already need it.
+    const formatLevel = Math.max(source.catalog.formatLevel ?? 0, catalog().formatLevel ?? 0);
     installCatalog({ users: mirrors ? users : [], passwordRecord, scripts, versions, formatLevel });
     return effectsOf(changes.filter(({ kind }) => kind !== "script"));
   }

@@ -2,13 +2,12 @@
 //
 // A large effect becomes several with the same result. A collection's put continues as merges, as
 // in a snapshot, a string's put as ranges, and a block as blocks. One element or JSON document is never
-// cut, and a packed row's put stays with the removal of its absent names.
+// cut.
 import * as effects from "../../wal/effect_kinds.ts";
 import { sliceRows } from "../../wal/encoding/block_rows.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
 import { ElementReader } from "../../wal/encoding/element_reader.ts";
-import { isRemovalNext } from "../../wal/encoding/put_removal.ts";
 import {
   ARRAY_0,
   ARRAY_32,
@@ -50,10 +49,7 @@ export function* sliceEffects(bytes: Uint8Array, sliceBytes: () => number): Gene
       else if (isLongString(reader)) yield* sliceString(bytes, start, reader);
       else yield [bytes.subarray(start, end)];
       from = end;
-    } else if (
-      (end - from >= sliceBytes() || end === bytes.length) &&
-      !isRemovalNext(reader, bytes, start, end, bytes.length)
-    ) {
+    } else if (end - from >= sliceBytes() || end === bytes.length) {
       yield [bytes.subarray(from, end)];
       from = end;
     }

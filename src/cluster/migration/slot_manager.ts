@@ -45,6 +45,8 @@ export interface SlotManagerOptions
   catalogVersion(): number;
   log(record: SlotRecord): Promise<boolean>;
   ask(group: number, request: MigrationRequest): Promise<MigrationResponse | null>;
+  /** Returns why the nodes of a group cannot hold this group's keys, or null. */
+  refusalToSend(group: number): string | null;
   serverLog(level: "info" | "warning", text: string): void;
 }
 
@@ -133,7 +135,7 @@ export class SlotManager {
 
   becomePrimary(): void {
     this.#term++;
-    const { group, slotRoutes, clock, store, log, ask } = this.#options, owners = this.#owners;
+    const { group, slotRoutes, clock, store, log } = this.#options, owners = this.#owners;
     const isPrimary = this.inTerm();
     this.#adoption = new DefinitionAdoption(this.#options, () => owners.table.ownsNone);
     const shared = {
@@ -156,7 +158,7 @@ export class SlotManager {
     const outgoing = this.#outgoing = new OutgoingMigration({
       ...shared,
       group,
-      ask,
+      ask: (peer, request) => this.#ask(peer, request),
       oldestMs: () => toWallMs(slotRoutes.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
       bytesPerSlot: () => store.uncompressedBytes() / owners.table.heldCount,
@@ -194,9 +196,11 @@ export class SlotManager {
 
   /** Starts to migrate slots to the group `peer`. Returns an error message, or null. */
   async offer(slots: readonly SlotRange[], peer: number): Promise<string | null> {
-    const { group, log, isPrimary } = this.#options;
+    const { group, log, isPrimary, refusalToSend } = this.#options;
     if (!isPrimary()) return NOT_PRIMARY;
     if (peer === group) return "a shard group cannot migrate slots to itself";
+    const refusal = refusalToSend(peer);
+    if (refusal !== null) return refusal;
     // Repeating an offer is harmless.
     const { table } = this.#owners, wanted = slotMask(slots);
     const left = rangesOf((slot) => wanted[slot] !== 0 && table.peerOf(slot) !== peer);
@@ -238,6 +242,13 @@ export class SlotManager {
     });
     batcher.watchers.add(copy);
     return { copy, stopWatching: () => void batcher.watchers.delete(copy) };
+  }
+
+  /** Treats a destination as unreachable while it has an older node, which may join after the offer. */
+  #ask(peer: number, request: MigrationRequest): Promise<MigrationResponse | null> {
+    const { ask, refusalToSend } = this.#options;
+    const isCopying = request.type === "begin" || request.type === "put";
+    return isCopying && refusalToSend(peer) !== null ? Promise.resolve(null) : ask(peer, request);
   }
 
   /**

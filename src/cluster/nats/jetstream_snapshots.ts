@@ -2,7 +2,6 @@
 import type { EntryLoader } from "../../persistence/entry_loader.ts";
 import { PackingSchedule, type Store } from "../../store/store.ts";
 import type { Disk } from "../../wal/disk/disk_interface.ts";
-import { mayHaveBlocks } from "../../wal/files/block_files.ts";
 import type { RecordTarget } from "../../wal/files/frame_records.ts";
 import { recover } from "../../wal/recovery/recovery.ts";
 import type {
@@ -13,9 +12,6 @@ import type {
   SnapshotPosition,
 } from "../migration/group_snapshots.ts";
 import type { SnapshotManifest, SnapshotStore } from "./snapshot_store.ts";
-
-/** Without these members of a manifest, 0.10.0 would load its hashes unpacked. */
-const ROW_FORM = { sharesNames: true, hasRowTrailers: true } as const;
 
 export interface SnapshotOptions {
   readonly snapshotStore: SnapshotStore;
@@ -59,8 +55,6 @@ export class JetStreamSnapshots implements GroupSnapshots {
     const file = disk.create(manifest.name);
     try {
       await snapshotStore.download(manifest, file).finally(() => file.close());
-      // The level follows in the log, but the rows need their form now.
-      store.allowsRowBlocks = mayHaveBlocks(disk);
       const packing = new PackingSchedule(store);
       const result = recover(disk, this.#packingLoader(packing));
       if ("error" in result) throw new Error(result.error);
@@ -106,7 +100,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
       const file = disk.openToRead(temporaryName);
       try {
         const name = temporaryName.replace(/\.tmp$/, "");
-        return (await snapshotStore.upload(file, { id, name, ...position, ...ROW_FORM }, version))
+        return (await snapshotStore.upload(file, { id, name, ...position }, version))
           .bytes;
       } finally {
         file.close();

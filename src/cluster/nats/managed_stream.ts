@@ -11,8 +11,7 @@ import { CODE, hasCode, type JetStream, type StreamNames } from "./jetstream_api
 import { type Copies, copiesOf, hasLeader } from "./stream_copies.ts";
 
 export const REPLICAS = 3;
-/** On a stream without a description, the replicas of 0.10.0 reject writes with READONLY. */
-const DESCRIPTION = "mayfly shard group, format 2";
+const DESCRIPTION = "mayfly shard group";
 /** JetStream's status for a temporary condition, such as an election. */
 const UNAVAILABLE = 503;
 const CREATION_POLL_MS = 250;

@@ -25,8 +25,6 @@ import {
 
 /** How long slots without any live node are still expected to get a primary. */
 const SETTLING_MS_MAX = 20_000;
-/** 0.10.0 uses these abilities of a node only if its heartbeats name them. */
-const ABILITIES = { takesUsers: true, takesBatches: true, canSwitch: true } as const;
 
 export interface HeartbeatOptions {
   /** The node's internal ID, which is new with each start. */
@@ -100,10 +98,18 @@ export class Heartbeats {
     return [this.members, ...this.#otherGroups.values()].flatMap(({ current }) => current);
   }
 
+  /** Like `knownNodes`, for one group. */
+  knownNodesOf(group: number): Peer[] {
+    return this.#membersOf(group)?.current ?? [];
+  }
+
+  #membersOf(group: number): Membership | undefined {
+    return group === this.#options.group ? this.members : this.#otherGroups.get(group);
+  }
+
   /** Returns the node of a group that reports itself as its latest primary, if it is alive. */
   primaryOf(group: number, nowMs: number): Peer | undefined {
-    const members = group === this.#options.group ? this.members : this.#otherGroups.get(group);
-    return members?.alive(nowMs).filter(({ role }) => role === "primary")
+    return this.#membersOf(group)?.alive(nowMs).filter(({ role }) => role === "primary")
       .sort((a, b) => b.last.epoch.number - a.last.epoch.number).at(0);
   }
 
@@ -266,7 +272,6 @@ export class Heartbeats {
       ports,
       formatLevelMax: LATEST_FORMAT_LEVEL,
       maxmemoryBytes: settings.maxmemoryBytes,
-      ...ABILITIES,
       ...condition === null ? {} : { condition },
       ...handover === null ? {} : { handover },
       ...http === null ? {} : { http },

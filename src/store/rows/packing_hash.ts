@@ -17,7 +17,7 @@ import { DECLINED, RowEditor } from "./row_editor.ts";
 import { listScattered, listSegment, packWith } from "./row_forms.ts";
 import { noteUnpacked, PACKED_FIELDS_MIN } from "./row_policy.ts";
 import { removeField } from "./row_removal.ts";
-import { countsOf, TIMES_MAX, ttlCountIn } from "./row_times.ts";
+import { countsOf, TIMES_MAX } from "./row_times.ts";
 import { unpackedBytes, unpackRow } from "./row_unpacking.ts";
 import { SchemaChoice } from "./schema_choice.ts";
 import { TimeDraft } from "./time_draft.ts";
@@ -80,11 +80,9 @@ export class PackingHash extends Hash {
     return result;
   }
 
-  /** Returns whether the open row stays packed if `count` fields get the same new TTL. */
-  takesTtls(count: number): boolean {
-    const counts = countsOf(this.shard, this.ref, this.base);
-    const ttlCount = Math.min(this.fieldCount, ttlCountIn(counts) + count);
-    return (counts & TIMES_MAX) < TIMES_MAX && this.#editor.fitsTtls(ttlCount);
+  /** Whether the open row stays packed if some of its fields get the same new TTL. */
+  get takesTtl(): boolean {
+    return (countsOf(this.shard, this.ref, this.base) & TIMES_MAX) < TIMES_MAX;
   }
 
   /**
@@ -258,8 +256,7 @@ export class PackingHash extends Hash {
     if (expiresAtMs === oldAtMs) return true;
     if (this.pendingTimes === null) changedTimes.load(this.shard, this.ref, this.base);
     this.pendingTimes = changedTimes;
-    const fits = oldAtMs !== 0 || this.#editor.fitsTtls(changedTimes.ttlCount + 1);
-    return fits && changedTimes.set(this.index, expiresAtMs);
+    return changedTimes.set(this.index, expiresAtMs);
   }
 
   #noteRowExpiry(): void {
@@ -282,7 +279,7 @@ export class PackingHash extends Hash {
     const { shard, ref } = this;
     if (this.fieldCount < PACKED_FIELDS_MIN || !shard.schemas.isOn) return false;
     const isListed = this.isInParts || hasOutside(shard.i32, this.header)
-      ? shard.schemas.allowsBlocks && !this.isDue && listScattered(this, names)
+      ? !this.isDue && listScattered(this, names)
       : listSegment(shard, ref, names);
     return isListed && this.replaceRecord(packWith(choice, shard, ref, names, this.ownerHash));
   }

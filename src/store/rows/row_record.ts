@@ -1,6 +1,6 @@
 // A packed row that is open for writing: its size, its limits, and the moves of its record and its
 // bytes. The caller holds the shard's write lock.
-import { TYPED_ROW } from "../../bytes/row_cells.ts";
+import { ROW_VALUE_BYTES_MAX, TYPED_ROW } from "../../bytes/row_cells.ts";
 import { reallocateRecord, replaceRecord } from "../entries.ts";
 import { countOf } from "../hash/segment.ts";
 import { copyWords } from "../memory/word_ranges.ts";
@@ -8,9 +8,7 @@ import { valueBytesOf, valueStartOf } from "../record.ts";
 import type { Shard } from "../shard.ts";
 import * as R from "./packed_row.ts";
 import { orderBytesOf } from "./row_order.ts";
-import { fitsRow } from "./row_policy.ts";
-import { countsOf, timeBytesIn, ttlCountIn } from "./row_times.ts";
-import { prefixWords } from "./schema.ts";
+import { countsOf, timeBytesIn } from "./row_times.ts";
 
 export class RowRecord {
   shard!: Shard;
@@ -75,15 +73,9 @@ export class RowRecord {
     return timeBytesIn(countsOf(this.shard, this.ref, this.base));
   }
 
-  get ttlCount(): number {
-    return ttlCountIn(countsOf(this.shard, this.ref, this.base));
-  }
-
-  /** Returns whether the row is within the limits at this width, with `growth` more bytes of values. */
-  fits(schema: number, width: number, growth: number, ttlCount: number): boolean {
-    const { schemas } = this.shard;
-    const nameWords = prefixWords(schemas.i32, schema, width);
-    return fitsRow(schemas, width, nameWords, this.valueBytes + growth, ttlCount);
+  /** Returns whether the row may have `growth` more bytes of values. */
+  fits(growth: number): boolean {
+    return this.valueBytes + growth <= ROW_VALUE_BYTES_MAX;
   }
 
   hasSpace(growth: number): boolean {

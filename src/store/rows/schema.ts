@@ -1,7 +1,7 @@
 // A schema: the immutable list of field names that packed rows share. It is known by the index of
 // its first word in the schema table.
 //
-//   word 0       number of names (16) | length of the longest (16)
+//   word 0       number of names
 //   words 1-5    used by `schema_table.ts`
 //   slots        one per name: offset among the names (14) | length (8) | next in its chain + 1 (10)
 //   chains       one per name: the last name with that hash + 1, or 0
@@ -13,7 +13,6 @@ import { hashOfName, type NameList, nameWordAt } from "./name_list.ts";
 
 const SLOTS = 6;
 const COUNT_MASK = 0x3ff;
-const LONGEST_SHIFT = 16;
 const OFFSET_MASK = 0x3fff;
 const LENGTH_SHIFT = 14;
 const NEXT_SHIFT = 22;
@@ -24,10 +23,6 @@ export function schemaWordsFor(names: NameList): number {
 
 export function nameCountOf(i32: Int32Array, schema: number): number {
   return i32[schema] & COUNT_MASK;
-}
-
-export function longestNameBytes(i32: Int32Array, schema: number): number {
-  return i32[schema] >>> LONGEST_SHIFT;
 }
 
 /** Returns the word index of a name. */
@@ -125,7 +120,6 @@ export function writeSchema(i32: Int32Array, schema: number, names: NameList): b
   const { count, view, offsets, lengths, nameHashes } = names;
   i32[schema] = count;
   i32.set(names.words.subarray(0, names.wordCount), nameWordOf(i32, schema, 0));
-  let longestBytes = 0;
   for (let i = 0; i < count; i++) {
     const start = offsets[i] * 4;
     const end = start + lengths[i];
@@ -133,8 +127,6 @@ export function writeSchema(i32: Int32Array, schema: number, names: NameList): b
     const chain = chainOf(i32, schema, nameHashes[i]);
     i32[schema + SLOTS + i] = offsets[i] | lengths[i] << LENGTH_SHIFT | i32[chain] << NEXT_SHIFT;
     i32[chain] = i + 1;
-    longestBytes = Math.max(longestBytes, lengths[i]);
   }
-  i32[schema] |= longestBytes << LONGEST_SHIFT;
   return true;
 }

@@ -10,8 +10,7 @@
 import type { Shard } from "../shard.ts";
 import { NameList } from "./name_list.ts";
 import { Placement } from "./placement.ts";
-import { fitsRow, isWorthOwnSchema, isWorthSharing, noteUnpacked, savingOf } from "./row_policy.ts";
-import { prefixWords } from "./schema.ts";
+import { isWorthOwnSchema, isWorthSharing, noteUnpacked, savingOf } from "./row_policy.ts";
 import { countSighting, forgetSighting, SIGHTINGS_MAX } from "./sightings.ts";
 
 /** Lists that are only similar must have been seen this many times as often as equal ones. */
@@ -65,7 +64,7 @@ export class SchemaChoice {
     const frequent = rowCount === SIGHTINGS_MAX ? this.#acquireOwn() : 0;
     if (frequent !== 0) return frequent;
     const nearest = this.placement.acquireNearest(shard, names, current);
-    const isHost = nearest !== 0 && this.#isHost(nearest, valueBytes);
+    const isHost = nearest !== 0 && this.#isHost;
     let schema: number;
     if (isHost) schema = this.#acquireCheaper(rowCount);
     else if (isDue) schema = this.#acquireOwn();
@@ -78,11 +77,9 @@ export class SchemaChoice {
     return schema;
   }
 
-  #isHost(schema: number, valueBytes: number): boolean {
-    const { missingCount, width, wastedBytes } = this.placement;
-    const { schemas } = this.#shard;
-    return missingCount === 0 && wastedBytes <= savingOf(this.#names) * HOST_WASTE_MAX &&
-      fitsRow(schemas, width, prefixWords(schemas.i32, schema, width), valueBytes, 0);
+  get #isHost(): boolean {
+    const { missingCount, wastedBytes } = this.placement;
+    return missingCount === 0 && wastedBytes <= savingOf(this.#names) * HOST_WASTE_MAX;
   }
 
   /** Returns a new schema if rows with this list, or with this set, have wasted enough on a host. */

@@ -43,11 +43,11 @@ export class StoredRow extends CellRow {
     return true;
   }
 
-  /** Like `open()`, but also returns false if the row has no float cell, or blocks are not allowed. */
+  /** Like `open()`, but also returns false if the row has no float cell. */
   openIfFloats(shard: Shard, ref: number): boolean {
     const base = valueStartOf(shard, ref) >>> 2;
     if (R.firstMarkOf(shard.i32, base) !== TYPED_ROW) return false;
-    if (!shard.schemas.allowsBlocks || !this.open(shard, ref)) return false;
+    if (!this.open(shard, ref)) return false;
     for (let i = 0; i < this.width; i++) if (isFloat(this.cellAt(i), TYPED_ROW)) return true;
     return false;
   }

@@ -1,7 +1,7 @@
 // Recognizes a put of a hash that is followed by a removal of its fields.
 //
-// A snapshot writes a packed row that has lost fields as such a pair. The put has the absent names
-// with empty values, which nothing may see, so the two effects must stay together.
+// The snapshots of format level 5 have such a pair for a packed row that has lost fields. The put has
+// the absent names with empty values, which nothing may see, so the two effects must stay together.
 import { PUT, REMOVE_FIELDS, VALUE_HASH } from "../effect_kinds.ts";
 import { KIND_AT } from "../record.ts";
 import type { EffectReader } from "./effect_reader.ts";

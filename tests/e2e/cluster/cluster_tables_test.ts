@@ -1,5 +1,5 @@
 // suite: long
-// HSETROWS in a real cluster: through any node, on replicas, while slots move, and beside 0.10.0.
+// HSETROWS in a real cluster: through any node, on replicas, and while slots move.
 import assert from "node:assert/strict";
 import {
   binary,
@@ -20,11 +20,6 @@ import {
 } from "../../support/data/row_commands.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import {
-  extractCommit,
-  needsCommit,
-  PREVIOUS_COMMIT,
-} from "../../support/servers/released_source.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 
 const FORWARD = ["--cluster-forward", "yes"];
@@ -121,40 +116,4 @@ Deno.test("no row is lost while slots move", needs("nats-server"), async () => {
     const reply = await client.command(...hmatrix(keysOf(round), names, "FP32 TEXT"));
     assert.deepEqual(matrixOf(reply, Float32Array).values, floatMatrix(ROUND_ROWS, names.length));
   }
-});
-
-Deno.test("beside 0.10.0, HSETROWS stores text or fails clearly", {
-  ...needsAll(needs("nats-server"), needsCommit(PREVIOUS_COMMIT)),
-}, async () => {
-  await using cluster = await NodeGroup.start();
-  const current = cluster.mainPath;
-  const previous = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
-  cluster.mainPath = previous;
-  const old = await cluster.primary([await cluster.add()]);
-  cluster.mainPath = current;
-  const upgraded = await cluster.add();
-  await untilReply(upgraded, /master_link_status:up/, "INFO", "replication");
-  assert.match(`${await load(upgraded)}`, /version without HSETROWS/);
-
-  await cluster.stop(old);
-  await cluster.primary([upgraded]);
-  assert.equal(await load(upgraded), TABLE_KEYS.length);
-  assert.ok(Number(await checkTable(upgraded)) > 500);
-  await ask(upgraded, "SAVE");
-  cluster.mainPath = previous;
-  const oldReplica = await cluster.add();
-  await untilReply(oldReplica, new RegExp(`^${TABLE_KEYS.length}$`), "DBSIZE");
-  await checkTable(oldReplica);
-  {
-    // The part that the old node asks for also reports its absent field.
-    using client = await connectTo(oldReplica);
-    const reply = await client.command(...hmatrix(TABLE_KEYS.slice(0, 2), ["absent"], "FP32 TEXT"));
-    assert.equal((reply as unknown[]).length, 2);
-    assert.deepEqual([...matrixOf(reply, Float32Array).statuses], [1, 1]);
-  }
-
-  await cluster.stop(oldReplica);
-  await untilReply(upgraded, /^\+OK/, "CLUSTER", "SETFORMAT", "6");
-  assert.equal(await load(upgraded), TABLE_KEYS.length);
-  await expectFloatCells(upgraded);
 });

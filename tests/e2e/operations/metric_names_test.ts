@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { METRIC_GROUPS } from "../../../src/telemetry/metric_table.ts";
 import { metricNames } from "../../support/servers/metric_names.ts";
 
-/** `metricNames()` of release 0.10.0. */
+/** `metricNames()` of release 0.11.0. */
 const RELEASED: Record<string, string[]> = JSON.parse(
-  await Deno.readTextFile(new URL("../../fixtures/metric-names-0.10.0.txt", import.meta.url)),
+  await Deno.readTextFile(new URL("../../fixtures/metric-names-0.11.0.txt", import.meta.url)),
 );
 
 Deno.test("INFO, STATS, /metrics, CLIENT INFO and the dashboard keep the released names", async () => {

@@ -50,6 +50,22 @@ Deno.test("the rows that 0.10.0 has packed stay packed", async () => {
   assert.ok(packedCount > 5 * 30, `${packedCount} rows are packed`);
 });
 
+Deno.test("the absent names in a snapshot of 0.10.0 stay absent without shared names", async () => {
+  using directory = copyOf("0.10.0");
+  const flags = [...directory.flags("interval"), "--hash-share-names", "no"];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port);
+  await checkDataset(client, "0.10.0");
+});
+
+Deno.test("the fixture of 0.11.0 has blocks of rows in its snapshot and its WAL", async () => {
+  using directory = copyOf("0.11.0");
+  const { stdout } = await runMayfly(["wal", "dump", directory.path], { outputCharsMax: 1 << 24 });
+  const inSnapshot = stdout.trimEnd().split("\n").map((line) => JSON.parse(line))
+    .filter(({ effect }) => effect === "setHashes").map(({ sequence }) => sequence === 0);
+  assert.deepEqual(new Set(inSnapshot), new Set([true, false]));
+});
+
 Deno.test("the next release's data has every effect, and loads intact", async () => {
   using directory = new DataDirectory();
   const flags = directory.flags("interval");

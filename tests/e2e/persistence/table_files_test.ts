@@ -11,13 +11,11 @@ import { plain } from "../../support/clients/resp_client.ts";
 import { numbered } from "../../support/data/row_commands.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
-import {
-  extractCommit,
-  needsCommit,
-  PREVIOUS_COMMIT,
-} from "../../support/servers/released_source.ts";
+import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
+
+const RELEASE_0_10_0 = "215bb6ad";
 
 function start(
   data: DataDirectory,
@@ -55,7 +53,7 @@ Deno.test("float cells survive kill -9, a snapshot, and wal dump and load", asyn
 });
 
 Deno.test("0.10.0 opens a table once it is saved without shared names", {
-  ...needsCommit(PREVIOUS_COMMIT),
+  ...needsCommit(RELEASE_0_10_0),
 }, async () => {
   using data = new DataDirectory();
   using source = new DataDirectory();
@@ -65,12 +63,12 @@ Deno.test("0.10.0 opens a table once it is saved without shared names", {
     assert.equal(await ask(server, "SAVE"), "+OK");
     await server.stop();
   }
-  await using old = await start(data, [], extractCommit(PREVIOUS_COMMIT, source.path));
+  await using old = await start(data, [], extractCommit(RELEASE_0_10_0, source.path));
   await checkTable(old);
 });
 
 Deno.test("a store that 0.10.0 has filled with values of up to 254 bytes loads in as much memory", {
-  ...needsCommit(PREVIOUS_COMMIT),
+  ...needsCommit(RELEASE_0_10_0),
 }, async () => {
   using data = new DataDirectory();
   using source = new DataDirectory();
@@ -80,7 +78,7 @@ Deno.test("a store that 0.10.0 has filled with values of up to 254 bytes loads i
   let size: unknown;
   let packed: number;
   {
-    await using old = await start(data, flags, extractCommit(PREVIOUS_COMMIT, source.path));
+    await using old = await start(data, flags, extractCommit(RELEASE_0_10_0, source.path));
     using client = await connectTo(old);
     const writes = numbered("row:", 16_000).map((key) => ["HSET", key, ...pairs]);
     assert.match(`${plain((await client.pipeline(writes)).at(-1)!)}`, /OOM/);

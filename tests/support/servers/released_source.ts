@@ -4,7 +4,7 @@ import { type Need, needs, needsAll, needsPlatform } from "../needs.ts";
 import { ROOT } from "./serve_task.ts";
 
 /** The release from which a cluster can be upgraded node by node. */
-export const PREVIOUS_COMMIT = "215bb6ad";
+export const PREVIOUS_COMMIT = "71365925";
 
 /** Requires a commit, which a shallow clone or an archive lacks. */
 export function needsCommit(commit: string): Need {

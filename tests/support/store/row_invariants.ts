@@ -2,14 +2,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import * as L from "../../../src/store/layout.ts";
-import { removalBytesMax } from "../../../src/store/rows/packed_row.ts";
 import type { Shard, Store } from "../../../src/store/store.ts";
 
 /** The rows of each schema that `checkRow()` has seen, by shard, and each shard's saved bytes. */
 const rowCounts = new Map<number, number[]>();
 const savedBytes: number[] = [];
-/** By shard: the bound on the removals of absent names. */
-const removalBytes: number[] = [];
 
 /** The rows that stored an order in the last check. */
 export const rowCensus = { orderCount: 0 };
@@ -23,7 +20,6 @@ export function beginRowChecks(): void {
   rowCounts.clear();
   rowCensus.orderCount = 0;
   savedBytes.length = 0;
-  removalBytes.length = 0;
 }
 
 /** Checks the expiry times that end at byte `end`. Returns their size, and each field's time. */
@@ -81,7 +77,7 @@ export function checkRow(
   const { view, u8, schemas, number } = shard;
   const width = view.getUint16(start + 2, true);
   const schema = (view.getUint16(start + 4, true) | u8[start + 7] << 16) * 32;
-  const nameCount = schemas.i32[schema] & 0xffff;
+  const nameCount = schemas.i32[schema];
   const lengths = [...u8.subarray(start + 8, start + 8 + width)];
   const present = lengths.filter((length) => length !== 255);
   assert.equal(view.getUint16(start, true), present.length, "fields of a row");
@@ -102,7 +98,6 @@ export function checkRow(
   for (const slot of schemas.i32.subarray(schema + 6, schema + 6 + width)) {
     savedBytes[number] += 4 + Math.ceil((slot >> 14 & 255) / 4) * 4;
   }
-  removalBytes[number] = (removalBytes[number] ?? 0) + removalBytesMax(shard, ref, start / 4);
   const counts = rowCounts.get(schema) ?? Array(schemas.shardCount).fill(0);
   counts[number]++;
   rowCounts.set(schema, counts);
@@ -127,17 +122,11 @@ export function checkSchemas({ shards }: Store): number {
       return Buffer.from(u8.subarray(start, start + (slot >> 14 & 255))).toString("latin1");
     });
     assert.equal(new Set(names).size, names.length, "its distinct names");
-    assert.equal(
-      i32[schema] >> 16,
-      Math.max(...names.map(({ length }) => length)),
-      "its longest name",
-    );
   }
   for (const { number, words, counts } of shards) {
     const rows = rowCounts.values().reduce((sum, each) => sum + each[number], 0);
     assert.equal(words[L.PACKED_ROWS], rows, "packed rows of a shard");
     assert.equal(counts[L.SHARED_NAME_BYTES], savedBytes[number] ?? 0, "its saved bytes");
-    assert.equal(counts[L.REMOVAL_BYTES], removalBytes[number] ?? 0, "its removals");
   }
   return Math.ceil(words * 4 / L.ACCOUNT_UNIT_BYTES);
 }

@@ -51,6 +51,39 @@ Deno.test("a group that takes slots from a lower level stays at a level that it 
   assert.equal(second.clusterState.formatLevel, PREVIOUS_FORMAT_LEVEL);
 });
 
+Deno.test("a group without slots keeps a higher level than its source's", async () => {
+  await using cluster = new LocalCluster();
+  const [first, second] = await Promise.all([cluster.add(1), cluster.add(2)].map(untilPrimary));
+  first.clusterState.formatLevel = PREVIOUS_FORMAT_LEVEL;
+  second.clusterState.formatLevel = LATEST_FORMAT_LEVEL;
+  await first.give([[0, 99]], second);
+  assert.equal(second.clusterState.formatLevel, LATEST_FORMAT_LEVEL);
+});
+
+Deno.test("slots go to no group that has a node below their level", async () => {
+  await using cluster = new LocalCluster();
+  const first = await untilPrimary(cluster.add(1));
+  const { node } = first;
+  const previous = { ...OLD_NODE, formatLevelMax: PREVIOUS_FORMAT_LEVEL };
+  assert.equal(await node.slots.offer([[0, 99]], 2), null);
+  node.onHeartbeat(previous, 2);
+  assert.match((await node.slots.offer([[100, 199]], 2))!, /release on 10\.0\.0\.9:7001/);
+
+  // The first offer is already logged, and waits until the older node has left.
+  const second = await untilPrimary(cluster.add(2));
+  let refusalCount = 0;
+  const refusalToSend = node.format.refusalToSend.bind(node.format);
+  node.format.refusalToSend = (group: number): string | null => {
+    refusalCount++;
+    return refusalToSend(group);
+  };
+  await until("the migration has been tried twice", () => refusalCount >= 2);
+  assert.equal(second.clusterState.formatLevel, PREVIOUS_FORMAT_LEVEL);
+  node.onHeartbeat({ ...previous, condition: "gone" }, 2);
+  await first.give([[0, 99]], second);
+  assert.equal(second.clusterState.formatLevel, LATEST_FORMAT_LEVEL);
+});
+
 Deno.test("the level rises only while no node lacks it, and never falls", async () => {
   await using cluster = new LocalCluster();
   const { node, clusterState } = await untilPrimary(cluster.add(1));

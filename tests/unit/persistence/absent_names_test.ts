@@ -1,11 +1,8 @@
-// Rows with absent fields load as they were. Without blocks, snapshots keep those fields' names.
+// Rows with absent fields load as they were.
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { sliceEffects } from "../../../src/cluster/migration/effect_slices.ts";
-import { visitEffects } from "../../../src/cluster/migration/copy_format.ts";
 import { ReplicaLoader } from "../../../src/persistence/replica_loader.ts";
 import { entries } from "../../../src/store/store.ts";
-import { PUT, REMOVE_FIELDS } from "../../../src/wal/effect_kinds.ts";
 import {
   expireFields,
   featureNames,
@@ -36,7 +33,6 @@ async function serverWith(write: RowWriter, sharesNames: boolean = true): Promis
   const path = new EnginePath();
   const { store } = path.engine;
   store.sharesNames = sharesNames;
-  store.allowsRowBlocks = false;
   await writeRows(new EngineClient(path.engine), ROWS, write);
   path.clock.advance(SHORT_TTL_MS);
   for (const shard of store.shards) store.sweepAll(shard, path.clock.nowMs);
@@ -75,16 +71,13 @@ const TABLES: Record<string, RowWriter> = {
 for (const [name, write] of Object.entries(TABLES)) {
   Deno.test(`rows with ${name} load as they were, in as little memory`, async () => {
     const before = await serverWith(write);
-    for (const allowsBlocks of [false, true]) {
-      before.engine.store.allowsRowBlocks = allowsBlocks;
-      const after = new EnginePath(null, [], { clock: before.clock });
-      loadInto(after.engine.store, snapshotOf(before));
-      assert.deepEqual(await rowsOf(after), await rowsOf(before));
-      assert.ok(
-        liveBytesOf(after) <= liveBytesOf(before) * 1.05,
-        `${liveBytesOf(before)} bytes became ${liveBytesOf(after)}, with blocks: ${allowsBlocks}`,
-      );
-    }
+    const after = new EnginePath(null, [], { clock: before.clock });
+    loadInto(after.engine.store, snapshotOf(before));
+    assert.deepEqual(await rowsOf(after), await rowsOf(before));
+    assert.ok(
+      liveBytesOf(after) <= liveBytesOf(before) * 1.05,
+      `${liveBytesOf(before)} bytes became ${liveBytesOf(after)}`,
+    );
   });
 }
 
@@ -96,13 +89,13 @@ Deno.test("a server that does not share names loads rows without their absent on
   assert.deepEqual(await rowsOf(after), await rowsOf(before));
 });
 
-Deno.test("a snapshot has the names of deleted fields, but not their values", async () => {
+Deno.test("a snapshot has neither the name nor the value of a field that all rows have lost", async () => {
   const path = await serverWith((n) => [
     [...wholeRow(n)[0].slice(0, 2), "password", "secret", ...wholeRow(n)[0].slice(2)],
     ["HDEL", rowKey(n), "password"],
   ]);
   const file = Buffer.concat(recordsOf(snapshotOf(path)));
-  assert.deepEqual([file.includes("password"), file.includes("secret")], [true, false]);
+  assert.deepEqual([file.includes("password"), file.includes("secret")], [false, false]);
 });
 
 Deno.test("very sparse rows do not make a snapshot much longer", async () => {
@@ -122,7 +115,7 @@ Deno.test("very sparse rows do not make a snapshot much longer", async () => {
   }
 });
 
-Deno.test("a sample of sparse rows is enough for all of them to load packed", async () => {
+Deno.test("sparse rows load packed", async () => {
   const rowCount = 8000;
   const write = randomRows((n, below) => [
     ...wholeRow(n),
@@ -150,22 +143,6 @@ Deno.test("a node reports a loaded row once, without its absent fields", async (
   };
   loadInto(store, snapshotOf(before), ReplicaLoader);
   assert.deepEqual([changeCount, emptyCount], [ROWS, 0]);
-});
-
-Deno.test("sliceEffects() keeps a row with the removal of its absent names", async () => {
-  const [record] = recordsOf(
-    snapshotOf(await serverWith(thinnedRow), { part: { has: () => true } }),
-  );
-  const slices = [...sliceEffects(record, () => 1)].map((pieces) => Buffer.concat(pieces));
-  const shapes = new Set<string>();
-  for (const slice of slices) {
-    const kinds: number[] = [];
-    visitEffects(slice, ({ kind }) => kinds.push(kind));
-    shapes.add(kinds.join());
-  }
-  shapes.delete(`${PUT}`);
-  assert.deepEqual(shapes, new Set([`${PUT},${REMOVE_FIELDS}`]));
-  assert.deepEqual(Buffer.concat(slices), Buffer.from(record));
 });
 
 Deno.test("a removal of fields that follows the put of another key stays separate", () => {

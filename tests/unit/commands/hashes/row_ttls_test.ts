@@ -132,27 +132,3 @@ Deno.test("in a full cache, HEXPIRE sets all or none, and renewing needs no memo
   assert.deepEqual(await ask(...ttlsOf(999, SOME)), SOME.map(() => 20));
   checkInvariants(store);
 });
-
-Deno.test("a row that is too wide for its TTLs gets them in EXEC, even if memory is overdrawn", async () => {
-  const { client, store, ask } = startTable(NO_EVICTION);
-  store.allowsRowBlocks = false;
-  const names = Array.from({ length: 500 }, (_, i) => `f${i}`);
-  const pairs = names.flatMap((name) => [name, "1234"]);
-  assert.ok(await writeRows(client, 2000, (n) => [["HSET", rowKey(n), ...pairs]]) > 0);
-  const writes = Array.from(
-    { length: 30 },
-    (_, i) => [["HSET", rowKey(100 + i), "f0", "4321"], expireFields(100 + i, names)],
-  );
-  const { packedRows } = store.totals();
-  await client.pipeline([["MULTI"], ...writes.flat(), ["EXEC"]]);
-  assert.ok(store.account.isOverdrawn);
-  assert.equal(store.totals().packedRows, packedRows - writes.length);
-  assert.deepEqual(await ask(...ttlsOf(129, names)), names.map(() => 99));
-  assert.match(String(await ask(...expireFields(130, names))), /OOM/);
-  assert.deepEqual(await ask(...ttlsOf(130, names)), names.map(() => -1));
-  assert.deepEqual(
-    await ask(...expireFields(130, names.map((name) => `no_${name}`))),
-    names.map(() => -2),
-  );
-  checkInvariants(store);
-});
