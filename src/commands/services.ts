@@ -53,6 +53,8 @@ export interface KeyOwners {
 export interface ShardGroups {
   /** For a running command with `runOnOwners`. Returns null if it must not be forwarded. */
   ownersFor(session: Session): KeyOwners | null;
+  /** For a command that cannot do without other nodes. They answer at this consistency level. */
+  ownersAt(session: Session, level: number): KeyOwners;
   /**
    * Runs a command on a shard group. Returns its RESP3 reply, or an error reply if the group is
    * unavailable.

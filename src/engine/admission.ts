@@ -402,7 +402,7 @@ export class Admission implements Pipeline {
     const { session } = this.#context, level = session.consistency?.upcoming ?? this.#defaultLevel;
     if (session.needsPrimary === true) return false;
     return level <= CONSISTENCY_QUORUM || command.runsWhileLoading || command === WAIT ||
-      command.definition.group === "connection";
+      command.definition.group === "connection" || command.has("asks_primaries");
   }
 
   #checkMemory(command: Command, path: EntryPath): Decision {

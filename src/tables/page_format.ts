@@ -1,20 +1,21 @@
-// A page of a table: a header, and the rows of up to 32 bins, which a key's hash selects.
+// A page of a table: a header, and the rows of up to 64 bins, which a key's hash selects.
 //
 //   word 0        the mark: the second half of the version's ID, xor the page's number
 //   word 1        the hash of the header's further words
 //   from word 2   for each bin, the word at which it ends
 //
-// Zeros follow the last bin if rows were erased.
+// If rows were erased, zeros follow the last bin, and the page's last word has their number.
 
-export const BIN_BITS_MAX = 5;
+export const BIN_BITS_MAX = 6;
 export const FIRST_END = 2;
 /** The results of `findRow()` other than a word. */
 export const ABSENT = -1;
 export const MALFORMED = -2;
 
 /** What a page needs of a `RowLayout`. */
-interface RowShape {
+export interface RowShape {
   readonly rowWords: number;
+  readonly headWords: number;
   readonly cellWords: number;
 }
 
@@ -61,12 +62,13 @@ export class PageScheme {
     i32[start + 1] = this.#sumOf(i32, start);
   }
 
-  /** Removes the row at `row`, which is in `bin`, from the page that `i32` holds. */
+  /** Removes the row at `row`, which is in `bin`, from the page that `i32` is. */
   removeRow(layout: RowShape, i32: Int32Array, bin: number, row: number): void {
     const words = layout.rowWords || i32[row];
     const end = i32[this.headerWords - 1];
     i32.copyWithin(row, row + words, end).fill(0, end - words, end);
     for (let at = FIRST_END + bin; at < this.headerWords; at++) i32[at] -= words;
+    i32[i32.length - 1]++;
   }
 
   #sumOf(i32: Int32Array, start: number): number {
@@ -95,7 +97,7 @@ export function hashOf(words: Int32Array, start: number, end: number, seed: numb
  * the start of another, so their lengths need no comparison.
  */
 export function findRow(
-  { rowWords, cellWords }: RowShape,
+  { rowWords, headWords: head, cellWords }: RowShape,
   i32: Int32Array,
   at: number,
   end: number,
@@ -103,7 +105,6 @@ export function findRow(
   keyStart: number,
   keyEnd: number,
 ): number {
-  const head = rowWords === 0 ? 1 : 0;
   const keyWords = keyEnd - keyStart;
   const first = keys[keyStart];
   while (at < end) {

@@ -17,6 +17,8 @@ export const NULL_DOUBLE = 0x7ff80001;
 export const NAN_SINGLE = 0x7fc00000;
 export const NAN_DOUBLE = 0x7ff80000;
 export const INTEGER_KEY_BYTES = 8;
+/** No UTF-8 has this byte, so an ID with it in place of a zero byte is unknown. */
+export const NO_TEXT = 0xff;
 /** A position that a cell does not have. */
 export const NONE = -1;
 
@@ -40,6 +42,8 @@ export class RowLayout {
   readonly cellWords: number;
   /** The words of every row, or 0 if each starts with its length. */
   readonly rowWords: number;
+  /** The words before a row's key. */
+  readonly headWords: number;
 
   constructor({ keys, columns }: Pick<Schema, "keys" | "columns">) {
     this.keyKinds = keys.map(({ type }) => keyKindOf(type));
@@ -61,11 +65,7 @@ export class RowLayout {
     this.cellWords = Math.ceil(bit / 32);
     const varies = lastEndAt !== NONE || this.keyKinds.includes("string");
     this.rowWords = varies ? 0 : keys.length * INTEGER_KEY_BYTES / 4 + this.cellWords;
-  }
-
-  /** The words before a row's key. */
-  get headWords(): number {
-    return this.rowWords === 0 ? 1 : 0;
+    this.headWords = varies ? 1 : 0;
   }
 
   /** Returns the end of each key column's value, in bytes, for the key at `word`. */

@@ -1,4 +1,5 @@
 // The columns of one version of a table. They never change.
+import { PAGES_MAX } from "./manifest.ts";
 import { BIN_BITS_MAX } from "./page_format.ts";
 import { isCount, parseStored } from "./stored_json.ts";
 import {
@@ -7,6 +8,7 @@ import {
   isDecimal,
   isInteger,
   isTypeName,
+  typeText,
   type ValueType,
 } from "./value_type.ts";
 
@@ -16,8 +18,18 @@ export const KEY_COLUMNS_MAX = 16;
 export const ROW_BYTES_MAX = 4 * 2 ** 20;
 export const DECIMAL128_DIGITS_MAX = 38;
 export const DECIMAL256_DIGITS_MAX = 76;
-/** The column that a reply in Arrow's format adds. */
+/** The column with each row's status, which a reply adds. */
 export const STATUS_COLUMN = "_status";
+export const LIVE_TYPES: readonly string[] = [
+  "bool",
+  "int64",
+  "float32",
+  "float64",
+  "string",
+  "bytes",
+];
+/** The fixed text of a template. It bounds the cost of finding an ambiguous key. */
+export const LITERAL_LENGTH_MAX = 256;
 
 export interface TableColumn {
   readonly name: string;
@@ -30,27 +42,60 @@ export interface TableColumn {
   readonly length?: number;
 }
 
-export interface Schema {
-  readonly format: number;
-  /** Each page has two to the power of this many bins. */
-  readonly binBits: number;
-  readonly keys: readonly TableColumn[];
+/** Columns that are fields of ordinary hashes. */
+export interface LiveColumns {
+  /** The template of the hashes' keys: the text before each placeholder, and after the last. */
+  readonly literals: readonly string[];
+  /** For each placeholder, the position of its column in the table's key. Each occurs once. */
+  readonly parts: readonly number[];
   readonly columns: readonly TableColumn[];
 }
 
+export interface Schema {
+  readonly format: number;
+  /** The manifest has it too, but not for a version whose pages are only left to be deleted. */
+  readonly pageCount: number;
+  /** Each page has two to the power of this many bins. */
+  readonly binBits: number;
+  readonly keys: readonly TableColumn[];
+  /** Those of the file. */
+  readonly columns: readonly TableColumn[];
+  readonly live?: LiveColumns;
+}
+
 export function parseSchema(bytes: Uint8Array, what: string): Schema {
-  return parseStored<Schema>(
-    bytes,
-    what,
-    ({ binBits, keys, columns }) =>
-      isCount(binBits, BIN_BITS_MAX) && keys.length > 0 && keys.length <= KEY_COLUMNS_MAX &&
-      columns.length <= COLUMNS_MAX &&
-      keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn),
-  );
+  return parseStored<Schema>(bytes, what, (schema) => {
+    const { pageCount, binBits, keys, columns } = schema;
+    return isCount(pageCount, PAGES_MAX) && isCount(binBits, BIN_BITS_MAX) && keys.length > 0 &&
+      keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
+      keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn) &&
+      hasValidLiveColumns(schema);
+  });
 }
 
 export function isKeyType(type: ValueType): boolean {
   return type.name === "string" || isInteger(type);
+}
+
+function isLiveType({ name, element }: ValueType, length: number | undefined): boolean {
+  return name === "list" ? element?.name === "float32" && length! > 0 : LIVE_TYPES.includes(name);
+}
+
+export function hasSameType(a: TableColumn, b: TableColumn): boolean {
+  return typeText(a.type, a.length) === typeText(b.type, b.length);
+}
+
+function hasValidLiveColumns({ keys, columns, live }: Schema): boolean {
+  if (live === undefined) return true;
+  const { literals, parts } = live;
+  const stored = new Map(columns.map((column) => [column.name, column]));
+  const isLiveColumn = (column: TableColumn): boolean =>
+    isColumn(column) && isLiveType(column.type, column.length) &&
+    hasSameType(column, stored.get(column.name) ?? column);
+  return parts.length === keys.length && keys.every((_, i) => parts.includes(i)) &&
+    literals.length === parts.length + 1 && literals.every((text) => typeof text === "string") &&
+    literals.join("").length <= LITERAL_LENGTH_MAX && live.columns.length <= COLUMNS_MAX &&
+    live.columns.every(isLiveColumn);
 }
 
 function isColumn({ name, type, nullCount, length }: TableColumn): boolean {

@@ -1,8 +1,23 @@
 // An expected failure of work on a table. Its message becomes an error reply, or a tool's error.
 
 export class TableError extends Error {
-  /** Takes one of Redis's replies that start with `ERR`. */
+  constructor(message: string, readonly code: string = "ERR") {
+    super(message);
+  }
+
+  /** Takes the text of an error reply, which starts with its code. */
   static of(reply: string): TableError {
-    return new TableError(reply.slice("ERR ".length));
+    const codeEnd = reply.indexOf(" ");
+    return new TableError(reply.slice(codeEnd + 1), reply.slice(0, codeEnd));
+  }
+
+  /** Returns a caught `TableError`, and throws any other error again. */
+  static from(error: unknown): TableError {
+    if (error instanceof TableError) return error;
+    throw error;
+  }
+
+  get reply(): string {
+    return `${this.code} ${this.message}`;
   }
 }

@@ -11,6 +11,9 @@ export const TABLE_NAME_RULE: string =
   `a table's name has 1 to ${TABLE_NAME_LENGTH_MAX} letters, digits, _, . or -`;
 export const VERSION_ID_LENGTH = 16;
 export const VERSION_ID: RegExp = new RegExp(`^[\\da-f]{${VERSION_ID_LENGTH}}$`);
+const TAGGED_KEY = new RegExp(
+  `^${TABLE_PREFIX}([\\w.-]+):(?:([\\da-f]{${VERSION_ID_LENGTH}}):)?\\{\\1\\}$`,
+);
 
 export function prefixOf(name: string): string {
   return `${TABLE_PREFIX}${name}:`;
@@ -26,6 +29,12 @@ export function pagePrefix(name: string, id: string): string {
 
 export function schemaKey(name: string, id: string): string {
   return `${pagePrefix(name, id)}{${name}}`;
+}
+
+/** Returns the table and the version's ID in the key of a schema, or only the table for a manifest. */
+export function parseTaggedKey(key: string): { name: string; id: string | undefined } | null {
+  const [, name, id] = TAGGED_KEY.exec(key) ?? [];
+  return name === undefined ? null : { name, id };
 }
 
 export function randomId(): string {

@@ -56,3 +56,20 @@ export function copyWords(
   if (4 * (end - start) > SHORT_COPY_BYTES_MAX) to.i32.set(from.i32.subarray(start, end), at);
   else copyShort(from.view, 4 * start, 4 * end, to.view, 4 * at);
 }
+
+/** Copies `count` single words, which are `fromStep` apart and then `toStep` apart. */
+export function copyStrided(
+  from: Int32Array,
+  word: number,
+  fromStep: number,
+  to: Int32Array,
+  at: number,
+  toStep: number,
+  count: number,
+): void {
+  for (let i = 0; i < count; i++) {
+    to[at] = from[word];
+    word = word + fromStep | 0;
+    at = at + toStep | 0;
+  }
+}

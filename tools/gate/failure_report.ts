@@ -25,14 +25,20 @@ export function unfinishedTest(output: string): string {
 }
 
 const SUMMARY_TESTS_MAX = 3;
+const SUMMARY_LAST_LINES = 16;
 const SUMMARY_LINE_LENGTH_MAX = 200;
 
 /**
  * Returns the title, the error and the failing line of the first failed tests, indented. They are
- * repeated at the very end of the output, which is all that some CI systems keep.
+ * repeated at the very end of the output, which is all that some CI systems keep. If no test has
+ * failed, as after a crash, it returns the first line and the last ones.
  */
 export function failureSummary(report: string): string[] {
   const failures = report.split(/^(?=.+ => \S+:\d+:\d+\nerror: )/m).slice(1, SUMMARY_TESTS_MAX + 1);
+  if (failures.length === 0) {
+    const [first, ...rest] = report.split("\n").filter((line) => line.trim() !== "");
+    return [first ?? "no output", ...rest.slice(-SUMMARY_LAST_LINES)].map(indented);
+  }
   return failures.flatMap((failure) => {
     const [title, error] = failure.split("\n", 2),
       place = /^ +at .*\/(\w+_test\.ts:\d+)/m.exec(failure);
@@ -41,6 +47,10 @@ export function failureSummary(report: string): string[] {
       `  ${error}`,
       ...place === null ? [] : [`  at ${place[1]}`],
     ];
-    return lines.map((line) => `  ${line}`.slice(0, SUMMARY_LINE_LENGTH_MAX));
+    return lines.map(indented);
   });
+}
+
+function indented(line: string): string {
+  return `  ${line}`.slice(0, SUMMARY_LINE_LENGTH_MAX);
 }

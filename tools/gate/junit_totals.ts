@@ -44,8 +44,9 @@ export function junitTotals(run: TestRun): TestTotals {
 
   const problems: string[] = [];
   if (run.timedOut) problems.push("the test process ran out of time and was ended");
-  else if (run.junit === null) problems.push("the test process wrote no report");
-  else if (!/<\/testsuites>\s*$/.test(run.junit)) problems.push("the report is cut off");
+  else if (run.junit === null) {
+    problems.push(`the test process wrote no report, and exited with ${run.exitCode}`);
+  } else if (!/<\/testsuites>\s*$/.test(run.junit)) problems.push("the report is cut off");
   else if (passed + failedCount + skipped.length === 0 && !run.mayBeEmpty) {
     problems.push("no tests found");
   }

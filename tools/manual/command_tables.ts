@@ -93,7 +93,7 @@ function isOwn({ definition }: Command): boolean {
 }
 
 function isInternal({ name }: Command): boolean {
-  return name.startsWith("ft._shard|") || name.startsWith("table.load|");
+  return /^(?:ft\._shard|table\._shard|table\.load)\|/.test(name);
 }
 
 function nameCell({ name }: Command): string {

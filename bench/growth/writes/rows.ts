@@ -67,9 +67,16 @@ function tableVersion(): string {
   scheme.seal(page, 0, 0);
   const bytes = Array.from(new Uint8Array(page.buffer), (byte, i) => `SET u8 ${8 * i} ${byte}`);
   const columns = [{ name: "x", type: { name: "int64" }, nullCount: 0 }];
-  const schema = JSON.stringify({ format: 1, binBits: 0, keys: columns, columns });
+  const schema = JSON.stringify({ format: 1, pageCount: 1, binBits: 0, keys: columns, columns });
   return `SET ${schemaKey("t", VERSION_ID)} ${schema}; ` +
     `BITFIELD ${pagePrefix("t", VERSION_ID)}0 ${bytes.join(" ")}`;
+}
+
+/** Returns the header, the slots, and the one key of a part that erases that row. */
+function erasurePart(): string {
+  const words = [[1, 0, 5, 0, 3, 1], [0], [0, 2], [1, 0]];
+  return words.map((each) => String.fromCharCode(...new Uint8Array(Int32Array.from(each).buffer)))
+    .join(" ");
 }
 
 const ANY_TYPE: readonly Row[] = [
@@ -343,7 +350,7 @@ export const DATASETS: readonly Dataset[] = [{
       // Redis frees the keys in another thread.
       `${SECOND_DATABASE}; FLUSHDB ASYNC`,
       "FLUSHALL ASYNC",
-      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID}`,
+      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID} 1`,
       `TABLE.DROP t; ${TABLE}`,
       `TABLE.DROP t; ${TABLE}; TABLE.SWITCH t 1`,
       `TABLE.DROP t; ${TABLE}; TABLE.ERASE t IDS 1`,
@@ -369,5 +376,6 @@ export const DATASETS: readonly Dataset[] = [{
     `FT._SHARD CHANGE ${INDEX}`,
     `${INDEX}; HSET doc g g; FT._SHARD EMPTY i`,
     `${INDEX}; FT._SHARD CHECKSUM none; FT._SHARD SYNC {reply}`,
+    `TABLE.DROP t; ${TABLE}; TABLE._SHARD ERASE t ${VERSION_ID} ${erasurePart()}`,
   ]),
 }];

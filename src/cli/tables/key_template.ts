@@ -13,7 +13,6 @@ type TypesOf = (column: string) => readonly ColumnType[];
 export class KeyTemplate {
   /** The column of each placeholder. */
   readonly columns: string[] = [];
-  /** The text before each placeholder, and after the last. */
   readonly #literals = new Cells("BYTES");
 
   /** Throws if a brace is unpaired, or if the template names no column. */
@@ -45,8 +44,13 @@ export class KeyTemplate {
 
   /** The template without its columns' names, such as `user:{}`. */
   get shape(): string {
+    return this.literals.join("{}");
+  }
+
+  /** The text before each placeholder, and after the last. */
+  get literals(): string[] {
     const literals = this.#literals;
-    return Array.from({ length: literals.count }, (_, i) => literals.textOf(i)).join("{}");
+    return Array.from({ length: literals.count }, (_, i) => literals.textOf(i));
   }
 
   /** Returns the key of each row. `values` starts with the cells of `columns`. */

@@ -51,12 +51,9 @@ export class NodeLink {
 
   /** Returns the number of each row's fields. A key of another type has none. */
   async countFields(batch: RowBatch): Promise<number[]> {
-    const { name, replies } = this.connection;
     const counts: number[] = [];
     await this.askEach("HLEN", batch, (row) => {
-      const error = replies.kind === ERROR ? replies.text() : null;
-      if (error?.startsWith("WRONGTYPE") === false) throw new ErrorReply(name, "HLEN", error);
-      counts[row] = error === null ? replies.number : 0;
+      counts[row] = this.#isWrongType("HLEN") ? 0 : this.connection.replies.number;
     });
     return counts;
   }
@@ -72,8 +69,13 @@ export class NodeLink {
 
   /** Returns the keys' strings. */
   async getStrings(batch: RowBatch): Promise<(Uint8Array | null)[]> {
-    const keys = Array.from({ length: batch.count }, (_, row) => batch.keys.bytesOf(row));
-    return await this.ask(["MGET", ...keys]) as (Uint8Array | null)[];
+    const { replies } = this.connection;
+    const values: (Uint8Array | null)[] = [];
+    await this.askEach("GET", batch, (row) => {
+      const isNull = this.#isWrongType("GET") || replies.isNull;
+      values[row] = isNull ? null : replies.bytes.slice(replies.start, replies.end);
+    });
+    return values;
   }
 
   /** Sends a command that is safe to repeat. Throws an ErrorReply. */
@@ -96,6 +98,14 @@ export class NodeLink {
     const { connection } = this;
     connection.close();
     this.#rejectCall(new ConnectionError(connection, `${connection.name} is no longer a primary`));
+  }
+
+  /** Whether the current reply of `command` is WRONGTYPE. Throws any other error. */
+  #isWrongType(command: string): boolean {
+    const { name, replies } = this.connection;
+    if (replies.kind !== ERROR) return false;
+    if (replies.text().startsWith("WRONGTYPE")) return true;
+    throw new ErrorReply(name, command, replies.text());
   }
 
   /** Sends `name numkeys key ...` and then `rest`, without an object for each key. */

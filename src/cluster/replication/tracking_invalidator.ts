@@ -1,5 +1,6 @@
 // Sends a node's workers the keys that the cluster thread changes, for client-side caching.
 import { joinLengthPrefixed } from "../../bytes/length_prefixed.ts";
+import { taggedTableOf } from "../../config/table_prefix.ts";
 import type { ChangeEvent, ChangeListener } from "../../store/store.ts";
 
 /** A longer backlog is replaced by an invalidation of all keys. */
@@ -33,6 +34,9 @@ export class TrackingInvalidator implements ChangeListener {
     this.#waitingBytes += key.length;
     if (this.#waitingBytes > WAITING_BYTES_MAX) return this.replaced();
     this.#keys.push(key.slice());
+    // A client caches a table's rows under its name, and each change of a table writes its manifest.
+    const table = taggedTableOf(key);
+    if (table !== null) this.#keys.push(table.slice());
     void this.#sendAll();
   }
 

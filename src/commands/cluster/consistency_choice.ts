@@ -7,6 +7,7 @@ import {
   CONSISTENCY_STRONG,
   type SessionConsistency,
 } from "../../session.ts";
+import type { CommandContext } from "../context/context.ts";
 
 const LEVELS: Readonly<Record<Config["consistency"], number>> = {
   one: CONSISTENCY_ONE,
@@ -25,6 +26,15 @@ export function levelNamed(name: string): number | null {
 /** Returns the default level, for clients that have not chosen one. */
 export function defaultLevel({ consistency }: Pick<Config, "consistency">): number {
   return LEVELS[consistency];
+}
+
+/** Returns the choice of a cluster's client, which starts at the default level. */
+export function choiceOf({ session, services, loudReply }: CommandContext): ConsistencyChoice {
+  if (session.consistency instanceof ConsistencyChoice) return session.consistency;
+  const level = defaultLevel(services.config);
+  const choice = new ConsistencyChoice(level, loudReply.out.isEmpty ? null : level);
+  session.consistency = choice;
+  return choice;
 }
 
 /**
@@ -54,6 +64,11 @@ export class ConsistencyChoice implements SessionConsistency {
     this.#next = isForNext ? level : null;
     if (!isForNext) this.#level = level;
     if (this.#unsentLevel === null) this.#lastTakenLevel = this.#level;
+  }
+
+  /** Makes the running command's reply wait for this level too. */
+  raise(level: number): void {
+    this.#unsentLevel = (this.#unsentLevel ?? this.running) | level;
   }
 
   get upcoming(): number {

@@ -5,7 +5,7 @@ import { fromWallMs } from "../../clock.ts";
 import { REPLY_OFF, REPLY_ON, REPLY_SKIP } from "../../session.ts";
 import { NOT_NOTED } from "../../store/store.ts";
 import { type CommandRow, OWN_SINCE } from "../define_command.ts";
-import { ConsistencyChoice, defaultLevel, levelNamed } from "../cluster/consistency_choice.ts";
+import { choiceOf, levelNamed } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { askWorkers } from "../context/worker_answers.ts";
 
@@ -88,21 +88,12 @@ function unblock(c: CommandContext): void {
 
 /** CLIENT CONSISTENCY [NEXT] ONE | QUORUM | ALL | STRONG */
 function consistency(c: CommandContext): void {
-  const { session, services } = c, isForNext = c.argCount === 4 && c.argIs(2, "NEXT");
+  const isForNext = c.argCount === 4 && c.argIs(2, "NEXT");
   if (c.argCount > 4 || c.argCount === 4 && !isForNext) return c.reply.error(SYNTAX);
   const level = levelNamed(c.argText(c.argCount - 1));
   if (level === null) return c.reply.error(NO_SUCH_LEVEL);
   // The level has no effect on a standalone server, where only the fsync policy delays replies.
-  if (services.cluster !== null) {
-    if (!(session.consistency instanceof ConsistencyChoice)) {
-      const serverDefault = defaultLevel(services.config);
-      session.consistency = new ConsistencyChoice(
-        serverDefault,
-        c.loudReply.out.isEmpty ? null : serverDefault,
-      );
-    }
-    (session.consistency as ConsistencyChoice).choose(level, isForNext);
-  }
+  if (c.services.cluster !== null) choiceOf(c).choose(level, isForNext);
   c.reply.ok();
 }
 

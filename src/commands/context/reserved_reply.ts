@@ -34,6 +34,11 @@ export abstract class ReservedReply {
     }
   }
 
+  /** Like `reserve()`, for an estimate, which is never too large. */
+  expect(bytes: number): WaitingWork<string | null> {
+    return this.reserve(Math.min(bytes, this.replyBytesMax));
+  }
+
   /** Writes the finished reply. It must call `release()` or write a `source()`. */
   protected abstract write(reply: ReplyWriter): void;
 

@@ -31,13 +31,22 @@ function createCursors(store: Store): { hash: Hash; prefetcher: KeyPrefetcher } 
   return { hash: store.createHash(), prefetcher: store.createPrefetcher(GROUP_KEYS) };
 }
 
+/** The hashes and fields to read. */
+export type RowSource = Pick<RowCall, "keys" | "fields" | "hashes" | "keyCount" | "fieldCount">;
+/** The part of an output that receives the rows. */
+export type RowSink = Pick<
+  RowOutput,
+  "variableBytes" | "beginRow" | "addRow" | "addEmptyRow" | "undoRow"
+>;
+type ReaderContext = Pick<CommandContext, "store" | "readClock" | "isInTransaction">;
+
 export class RowReader {
   /** The number of rows that have been read. */
   rowCount: number = 0;
 
   readonly #store: Store;
-  readonly #call: RowCall;
-  readonly #output: RowOutput;
+  readonly #call: RowSource;
+  readonly #output: RowSink;
   readonly #prefetcher: KeyPrefetcher;
   readonly #fields: FieldSelection;
   readonly #key: KeyRange;
@@ -48,9 +57,9 @@ export class RowReader {
 
   /** `onRow` receives each key's index, status and database. */
   constructor(
-    { store, readClock, isInTransaction }: CommandContext,
-    call: RowCall,
-    output: RowOutput,
+    { store, readClock, isInTransaction }: ReaderContext,
+    call: RowSource,
+    output: RowSink,
     readonly onRow: (index: number, status: number, database: number) => void,
   ) {
     const { hash, prefetcher } = cursors.getOrInsertComputed(store, createCursors);

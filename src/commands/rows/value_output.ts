@@ -7,7 +7,7 @@ import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { FieldSelection } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
-import { FOUND } from "../context/matrix_reply.ts";
+import { FOUND, UNREADABLE } from "../context/matrix_reply.ts";
 import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
 import { ReservedReply } from "../context/reserved_reply.ts";
 import type { RowCall } from "./row_call.ts";
@@ -30,6 +30,8 @@ const NO_BYTES = new Uint8Array(0);
 export class ValueOutput extends ReservedReply implements RowOutput {
   readonly #keyCount: number;
   readonly #fieldCount: number;
+  /** Whether another node asks. It gets integers instead of nils for a key that is no hash. */
+  readonly #isPart: boolean;
   #writer: ReplyWriter;
   #reservedBytes: number = 0;
   /** The size that the reply has certainly reached, or would have with the row that did not fit. */
@@ -39,6 +41,7 @@ export class ValueOutput extends ReservedReply implements RowOutput {
     super(c, bytes);
     this.#keyCount = keyCount;
     this.#fieldCount = fieldCount;
+    this.#isPart = c.session.isNode === true && !c.isInTransaction;
     this.#writer = c.reply.createDetached!();
     this.#writer.array(keyCount * fieldCount);
   }
@@ -111,7 +114,11 @@ export class ValueOutput extends ReservedReply implements RowOutput {
   }
 
   addEmptyRow(_index: number, status: number): number {
-    for (let i = 0; i < this.#fieldCount; i++) this.#writer.nil();
+    const isMarked = status === UNREADABLE && this.#isPart;
+    for (let i = 0; i < this.#fieldCount; i++) {
+      if (isMarked) this.#writer.integer(status);
+      else this.#writer.nil();
+    }
     return this.#fits(0) ? status : NEEDS_MEMORY;
   }
 

@@ -3,7 +3,7 @@ import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { damagedList, ListValue } from "../../tables/list_value.ts";
 import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
 import { type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { copyStrided, WordBuffer } from "../../tables/word_buffer.ts";
 import { type BatchTemplate, PAIR_WORDS } from "./arrow_messages.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { SelectedColumn, Selection } from "./selection.ts";
@@ -234,8 +234,9 @@ function markValid(
   out: Int32Array,
   bitmap: number,
 ): number {
-  const { cells: { i32 }, selection: { words }, statuses, count } = rows;
-  const { column: { type }, at, nullAt, nullMask } = selected;
+  const { cells: { i32 }, plan: { words }, found, count } = rows;
+  const { column: { type }, at, nullAt, nullMask, isLive } = selected;
+  const liveBit = Number(isLive);
   // A cell is null if these bits of one word have this value.
   const isMarked = hasNullMark(type);
   const isDouble = type.name === "float64";
@@ -244,7 +245,7 @@ function markValid(
   const mark = isMarked ? (isDouble ? NULL_DOUBLE : NULL_SINGLE) : mask || 1;
   let validCount = 0;
   for (let row = 0; row < count; row++) {
-    const bit = statuses[row] & Number((i32[first + row * words] & mask) !== mark);
+    const bit = (found[row] | liveBit) & Number((i32[first + row * words] & mask) !== mark);
     out[bitmap + (row >> 5)] |= bit << row;
     validCount += bit;
   }
@@ -252,7 +253,7 @@ function markValid(
 }
 
 function packBits(rows: GatheredRows, { at }: SelectedColumn, out: Uint8Array, to: number): void {
-  const { cells: { u8 }, selection: { words }, count } = rows;
+  const { cells: { u8 }, plan: { words }, count } = rows;
   for (let row = 0; row < count; row++) {
     out[to + (row >> 3)] |= (u8[4 * words * row + at] & 1) << (row & 7);
   }
@@ -265,7 +266,7 @@ function copyCells(
   out: WordBuffer,
   to: number,
 ): void {
-  const { cells, selection: { words }, count } = rows;
+  const { cells, plan: { words }, count } = rows;
   if (width < 4) {
     for (let i = 0; i < width; i++) {
       for (let row = 0; row < count; row++) {
@@ -276,22 +277,6 @@ function copyCells(
   }
   const step = width >> 2;
   for (let i = 0; i < step; i++) {
-    copyWords(cells.i32, (at >> 2) + i, words, out.i32, (to >> 2) + i, step, count);
-  }
-}
-
-function copyWords(
-  from: Int32Array,
-  word: number,
-  fromStep: number,
-  to: Int32Array,
-  at: number,
-  toStep: number,
-  count: number,
-): void {
-  for (let row = 0; row < count; row++) {
-    to[at] = from[word];
-    word = word + fromStep | 0;
-    at = at + toStep | 0;
+    copyStrided(cells.i32, (at >> 2) + i, words, out.i32, (to >> 2) + i, step, count);
   }
 }

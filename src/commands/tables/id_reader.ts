@@ -2,27 +2,14 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { INTEGER_KEY_BYTES, type KeyKind } from "../../tables/row_layout.ts";
+import { INTEGER_KEY_BYTES, type KeyKind, NO_TEXT } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
+import { type KeyWords, STEP_BYTES } from "./key_words.ts";
 
-/** The rows of one step of a read. Its bytes fit the processor's cache, and take under 1 ms. */
-export const STEP_ROWS_MAX = 4096;
-export const STEP_BYTES: number = 2 ** 19;
-/** No UTF-8 has this byte, so an ID with it in place of a zero byte is unknown. */
-const NO_TEXT = 0xff;
 const NO_ZERO = -1;
 const SHOWN_ID_BYTES_MAX = 64;
-
-/** The keys of one step. */
-export class KeyWords {
-  count: number = 0;
-  words: WordBuffer = WordBuffer.of(STEP_ROWS_MAX * INTEGER_KEY_BYTES);
-  /** The word at which each key starts, and then the end. */
-  readonly starts: Int32Array = new Int32Array(STEP_ROWS_MAX + 1);
-}
 
 /** Where a call has its IDs. */
 export interface IdArguments {

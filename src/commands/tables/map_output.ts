@@ -1,10 +1,12 @@
-// The reply of TABLE.GET without a format: a map for each row, or nil.
+// The reply of TABLE.GET without a format: a map for each row, or nil. With live columns, a map ends with
+// its row's status.
 //
 // It is built in a writer of its own, because the client's writer serves others between time slices.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import { ListValue } from "../../tables/list_value.ts";
 import { isVariable } from "../../tables/row_layout.ts";
+import { STATUS_COLUMN } from "../../tables/schema.ts";
 import { widthOf } from "../../tables/value_type.ts";
 import { MISSING } from "../context/matrix_reply.ts";
 import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
@@ -27,10 +29,13 @@ export class MapOutput extends ReservedReply implements TableOutput {
   readonly #names: readonly Uint8Array[];
   readonly #rowBytes: number;
   readonly #valueFactor: number;
+  /** The version's number, if the reply ends with it. */
+  readonly #versionNumber: number | null;
   #doneCount: number = 0;
   #reservedBytes: number = 0;
 
-  constructor({ owner, selection, rowCount, argumentBytes }: OutputOrder, model: ReplyWriter) {
+  constructor(order: OutputOrder, model: ReplyWriter, hasVersion: boolean) {
+    const { owner, selection, rowCount, argumentBytes } = order;
     super(owner, argumentBytes);
     const { columns } = selection;
     selection.plan ??= columns.map(({ column }) => new TextEncoder().encode(column.name));
@@ -39,12 +44,15 @@ export class MapOutput extends ReservedReply implements TableOutput {
     this.#valueFactor = columns.some(({ column }) => column.type.element) ? LIST_FACTOR : 1;
     this.#rowCount = rowCount;
     this.#writer = model.createDetached!();
+    this.#versionNumber = hasVersion ? order.versionNumber : null;
+    if (hasVersion) this.#writer.array(2);
     this.#writer.array(rowCount);
   }
 
-  makeRoom({ count, foundCount, valueBytes }: GatheredRows): WaitingWork<string | null> {
-    const neededBytes = this.#writtenBytes + foundCount * this.#rowBytes +
-      (count - foundCount) * "$-1\r\n".length + valueBytes * this.#valueFactor;
+  makeRoom({ count, foundCount, valueBytes, selection }: GatheredRows): WaitingWork<string | null> {
+    const mapCount = selection.live === null ? foundCount : count;
+    const neededBytes = this.#writtenBytes + mapCount * this.#rowBytes +
+      (count - mapCount) * "$-1\r\n".length + valueBytes * this.#valueFactor;
     if (neededBytes > this.#reservedBytes) {
       // A command that cannot wait must not fail for an estimate.
       const bytesMax = this.mayWait ? this.replyBytesMax : 0;
@@ -60,22 +68,27 @@ export class MapOutput extends ReservedReply implements TableOutput {
 
   add(rows: GatheredRows): void {
     const writer = this.#writer;
-    const { columns } = rows.selection;
+    const { columns, live } = rows.selection;
     for (let row = 0; row < rows.count; row++) {
-      if (rows.statuses[row] === MISSING) {
+      const status = rows.statuses[row];
+      if (status === MISSING && !live?.cells.some(({ selected }) => !rows.isNull(row, selected))) {
         writer.nil();
         continue;
       }
-      writer.map(columns.length);
+      writer.map(columns.length + (live === null ? 0 : 1));
       for (const [i, name] of this.#names.entries()) {
         writer.bulk(name, 0, name.length);
         this.#addCell(rows, row, columns[i]);
       }
+      if (live === null) continue;
+      writer.bulkText(STATUS_COLUMN);
+      writer.integer(status);
     }
     this.#doneCount += rows.count;
   }
 
   protected write(reply: ReplyWriter): void {
+    if (this.#versionNumber !== null) this.#writer.integer(this.#versionNumber);
     const bytes = this.#writtenBytes;
     reply.attach!(this.#writer);
     if (bytes <= UNCOUNTED_REPLY_BYTES_MAX) this.release();
@@ -97,7 +110,7 @@ export class MapOutput extends ReservedReply implements TableOutput {
     const { type } = column;
     if (rows.isNull(row, selected)) return writer.nil();
     if (!isVariable(column)) {
-      const at = 4 * rows.selection.words * row + selected.at;
+      const at = 4 * rows.plan.words * row + selected.at;
       return writeReadable(writer, type, rows.cells, at, at + widthOf(type));
     }
     const start = rows.startOf(row, selected);

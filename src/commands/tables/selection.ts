@@ -2,8 +2,16 @@
 //
 // The reader copies those words into a *gathered row*. It has the selected cells in the call's order,
 // and then their null bits and the like, so that it is a row of the matrix if all are its floats.
+// The cells of live columns and of the key follow, because no page has them.
+import { dataViewOf } from "../../bytes/pooled_arrays.ts";
+import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { WORD_PADDING_BYTES } from "../../limits.ts";
+import type { Names } from "../../store/store.ts";
+import { replyColumns } from "../../tables/live_columns.ts";
+import { LiveKey } from "../../tables/live_key.ts";
 import {
   type Cell,
+  hasNullMark,
   INTEGER_KEY_BYTES,
   isVariable,
   NAN_DOUBLE,
@@ -13,7 +21,9 @@ import {
 } from "../../tables/row_layout.ts";
 import type { Schema, TableColumn } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
+import type { TypeName } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
+import { CopyPlan } from "./copy_plan.ts";
 
 const LINE_WORDS = 16;
 /** The cache lines of a row that are requested ahead. */
@@ -32,44 +42,72 @@ export interface SelectedColumn {
   nullMask: number;
   /** Its position in the key, or NONE. */
   readonly keyIndex: number;
+  /** Whether it is a live column, which an unknown ID may have too. */
+  readonly isLive: boolean;
+}
+
+export interface LiveCell {
+  /** It has one word for a float32, and otherwise two. A null bit has a further word. */
+  readonly selected: SelectedColumn;
+  readonly kind: TypeName;
+  /** The file's column of that name. */
+  readonly stored: SelectedColumn | null;
+}
+
+export interface LiveSelection {
+  readonly key: LiveKey;
+  readonly cells: readonly LiveCell[];
+  /** Their fields, in two forms. */
+  readonly names: readonly Uint8Array[];
+  readonly fields: Names;
 }
 
 export class Selection {
   readonly columns: readonly SelectedColumn[];
-  /** The words of a gathered row. */
-  words: number = 0;
-  /** The runs of words to copy: for each, its start among the cells, and its length. */
-  readonly runs: Int32Array;
-  /** The selected values of the tail: for each, `startAt` and `at` in words. */
-  readonly tailCells: Int32Array;
-  /** The cells of the first and the last of those values, in words. */
-  readonly tailStartWord: number = NONE;
-  readonly tailEndWord: number = NONE;
-  /** A word in each cache line that the copy reads. */
-  readonly touchedWords: Int32Array;
-  /** The gathered row of an unknown ID. */
-  readonly missingRow: WordBuffer;
+  readonly copy: CopyPlan;
+  /** Null if no live column is selected. */
+  readonly live: LiveSelection | null;
   /** What an output has derived from these columns. */
   plan: unknown = null;
+  #words: number = 0;
   readonly #runs: number[] = [];
   /** The position of each word that has been copied. */
   readonly #positions = new Map<number, number>();
 
   /** Without `names`, it has all columns but the key's. Throws for an unknown name. */
-  constructor({ keys }: Schema, layout: RowLayout, names: readonly string[] | null) {
+  constructor(schema: Schema, layout: RowLayout, names: readonly string[] | null) {
     const cells = new Map(layout.cells.map((cell) => [cell.column.name, cell]));
+    const declared = new Map(schema.live?.columns.map((column) => [column.name, column]));
     const stored: [SelectedColumn, Cell][] = [];
-    this.columns = (names ?? [...cells.keys()]).map((name) => {
+    const live: LiveCell[] = [];
+    this.columns = (names ?? replyColumns(schema).map(({ name }) => name)).map((name) => {
       const cell = cells.get(name);
-      const keyIndex = cell === undefined ? keys.findIndex((key) => key.name === name) : NONE;
-      const column = cell?.column ?? keys[keyIndex];
-      if (column === undefined) {
-        throw new TableError(`no such column '${name.slice(0, SHOWN_NAME_LENGTH_MAX)}'`);
-      }
-      const selected = { column, at: 0, startAt: NONE, nullAt: 0, nullMask: 0, keyIndex };
-      if (cell !== undefined) stored.push([selected, cell]);
+      const loaded = cell === undefined ? null : unplaced(cell.column, NONE, false);
+      if (loaded !== null) stored.push([loaded, cell!]);
+      if (!declared.has(name)) return loaded ?? keyColumn(schema, name);
+      const column = { ...cell?.column ?? declared.get(name)!, nullCount: 1 };
+      const selected = unplaced(column, NONE, true);
+      live.push({ selected, kind: column.type.name, stored: loaded });
       return selected;
     });
+    this.#addStoredCells(stored);
+    this.#addLiveCells(live);
+    this.#addKeyCells();
+    const inTail = stored.filter(([{ column }]) => isVariable(column))
+      .sort(([, a], [, b]) => a.at - b.at).map(([selected]) => selected);
+    const touched = [...this.#positions.keys()];
+    if (inTail.length > 0) touched.push(layout.cellWords, layout.cellWords + LINE_WORDS - 1);
+    this.copy = new CopyPlan(
+      this.#words,
+      Int32Array.from(this.#runs),
+      Int32Array.from(inTail.flatMap(({ startAt, at }) => [startAt >> 2, at >> 2])),
+      linesOf(touched),
+      this.#missingRow(),
+    );
+    this.live = live.length === 0 ? null : liveSelection(schema, layout, live);
+  }
+
+  #addStoredCells(stored: readonly [SelectedColumn, Cell][]): void {
     for (const [selected, { at, bytes }] of stored) {
       if (bytes >= 4) selected.at = 4 * this.#append(at / 4, bytes / 4);
     }
@@ -80,29 +118,28 @@ export class Selection {
       selected.nullAt = this.#byteOf(nullBit >> 3);
       selected.nullMask = 1 << (nullBit & 7);
     }
-    this.runs = Int32Array.from(this.#runs);
-    this.#addKeyCells();
-    const inTail = stored.filter(([{ column }]) => isVariable(column))
-      .sort(([, a], [, b]) => a.at - b.at).map(([selected]) => selected);
-    this.tailCells = Int32Array.from(inTail.flatMap(({ startAt, at }) => [startAt >> 2, at >> 2]));
-    const touched = [...this.#positions.keys()];
-    if (inTail.length > 0) {
-      this.tailStartWord = this.tailCells[0];
-      this.tailEndWord = this.tailCells.at(-1)!;
-      touched.push(layout.cellWords, layout.cellWords + LINE_WORDS - 1);
+  }
+
+  #addLiveCells(cells: readonly LiveCell[]): void {
+    for (const { selected, kind } of cells) {
+      selected.at = 4 * this.#words;
+      if (isVariable(selected.column)) selected.startAt = selected.at + 4;
+      this.#words += kind === "float32" ? 1 : 2;
+      if (hasNullMark(selected.column.type)) continue;
+      selected.nullAt = 4 * this.#words;
+      selected.nullMask = 1;
+      this.#words++;
     }
-    this.touchedWords = linesOf(touched);
-    this.missingRow = this.#missingRow();
   }
 
   /** Copies words to the end of the gathered row, and returns their position. */
   #append(start: number, count: number): number {
     const runs = this.#runs;
-    const position = this.words;
+    const position = this.#words;
     if (runs.length > 0 && runs.at(-2)! + runs.at(-1)! === start) runs[runs.length - 1] += count;
     else runs.push(start, count);
     for (let i = 0; i < count; i++) this.#positions.set(start + i, position + i);
-    this.words += count;
+    this.#words += count;
     return position;
   }
 
@@ -115,20 +152,39 @@ export class Selection {
   #addKeyCells(): void {
     for (const selected of this.columns) {
       if (selected.keyIndex === NONE) continue;
-      selected.at = 4 * this.words;
+      selected.at = 4 * this.#words;
       if (isVariable(selected.column)) selected.startAt = selected.at + 4;
-      this.words += INTEGER_KEY_BYTES / 4;
+      this.#words += INTEGER_KEY_BYTES / 4;
     }
   }
 
   #missingRow(): WordBuffer {
-    const row = WordBuffer.of(4 * this.words);
+    const row = WordBuffer.of(4 * this.#words);
     for (const { column: { type }, at } of this.columns) {
       if (type.name === "float32") row.i32[at / 4] = NAN_SINGLE;
       if (type.name === "float64") row.i32[at / 4 + 1] = NAN_DOUBLE;
     }
     return row;
   }
+}
+
+function unplaced(column: TableColumn, keyIndex: number, isLive: boolean): SelectedColumn {
+  return { column, at: 0, startAt: NONE, nullAt: 0, nullMask: 0, keyIndex, isLive };
+}
+
+function keyColumn({ keys }: Schema, name: string): SelectedColumn {
+  const index = keys.findIndex((key) => key.name === name);
+  if (index !== NONE) return unplaced(keys[index], index, false);
+  throw new TableError(`no such column '${name.slice(0, SHOWN_NAME_LENGTH_MAX)}'`);
+}
+
+function liveSelection(schema: Schema, layout: RowLayout, cells: LiveCell[]): LiveSelection {
+  const names = cells.map(({ selected }) => new TextEncoder().encode(selected.column.name));
+  const offsets = new Int32Array(names.length + 1);
+  for (const [i, { length }] of names.entries()) offsets[i + 1] = offsets[i] + length;
+  const view = dataViewOf(joinBytes([...names, new Uint8Array(WORD_PADDING_BYTES)]));
+  const fields = { view, starts: offsets.subarray(0, -1), ends: offsets.subarray(1) };
+  return { key: new LiveKey(schema.live!, layout.keyKinds), cells, names, fields };
 }
 
 /** Returns so few of the words that each of the others shares a cache line with one. */

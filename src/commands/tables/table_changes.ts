@@ -1,21 +1,18 @@
 // TABLE.SWITCH and TABLE.DROP, and what all changes of a table share: a check in time slices, one write
 // of its manifest with every shard locked, and then the deletion of the keys that it no longer names.
-import { isTableKey } from "../../config/table_prefix.ts";
-import { latin1 } from "../../bytes/latin1.ts";
-import { keyOf } from "../../keyspace/bulk_delete.ts";
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import type { Session } from "../../session.ts";
-import type { Shard } from "../../store/store.ts";
-import { type Manifest, manifestBytes, type Version } from "../../tables/manifest.ts";
+import { CONSISTENCY_QUORUM, type Session } from "../../session.ts";
+import { type Manifest, manifestBytes } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { manifestKey, pagePrefix, prefixOf } from "../../tables/table_keys.ts";
-import { createBulkDelete } from "../context/bulk_deletion.ts";
+import { manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { loadArguments } from "../context/loaded_arguments.ts";
 import { prepareInTimeSlices } from "../context/turns.ts";
+import { TableAccess } from "./table_access.ts";
 import { nameAt, TableStore } from "./table_store.ts";
+import { sweepAndReply } from "./table_sweep.ts";
 
 /** Both methods may throw a `TableError`. */
 export interface Change {
@@ -43,8 +40,7 @@ export function checkInTimeSlices(c: CommandContext, check: WaitingWork): boolea
     try {
       yield* check;
     } catch (error) {
-      if (!(error instanceof TableError)) throw error;
-      result.error = error;
+      result.error = TableError.from(error);
     }
   }
   const keep = (): void => void checked.set(session, result);
@@ -53,18 +49,14 @@ export function checkInTimeSlices(c: CommandContext, check: WaitingWork): boolea
   return true;
 }
 
-/** Throws unless the version has its schema and all its pages. */
-export function* checkComplete(
-  tables: TableStore,
-  name: string,
-  version: Pick<Version, "id" | "pageCount">,
-): WaitingWork {
-  const badCount = yield* tables.openAnew(name, version).countBadPages(tables.nowMs);
-  if (badCount === 0) return;
-  throw new TableError(
-    `the version of the table '${name}' is incomplete: ${badCount} of its ${version.pageCount} ` +
-      "pages are missing or damaged",
-  );
+/** Turns a `TableError` of work that replies later into its reply. */
+export function* orErrorReply(work: WaitingWork<Finish>): WaitingWork<Finish> {
+  try {
+    return yield* work;
+  } catch (error) {
+    const text = TableError.from(error).reply;
+    return (reply) => reply.error(text);
+  }
 }
 
 /** Runs `use` with `key` as argument 1, so that it can change that key like a declared one. */
@@ -100,36 +92,11 @@ export function noteChange(c: CommandContext, index: number): void {
   c.notify("table.change", index);
 }
 
-/** Deletes the table's keys that its manifest does not name, and then replies. A transaction does not wait. */
-export function sweepAndReply(c: CommandContext, name: string, finish: Finish): void {
-  const tables = TableStore.of(c);
-  const prefix = prefixOf(name);
-  let kept: string[] = [];
-  // A key exists only after the manifest has named it, so that is read after the keys were found.
-  const readManifest = (): void => {
-    kept = [manifestKey(name), ...namedPrefixes(tables, name)];
-  };
-  const isGarbage = (shard: Shard, ref: number): boolean => {
-    const key = keyOf(shard, ref);
-    if (!isTableKey(key, 0, key.length)) return false;
-    const text = latin1(key);
-    return text.startsWith(prefix) && !kept.some((start) => text.startsWith(start));
-  };
-  readManifest();
-  const sweep = createBulkDelete(c, readManifest).deleteAll(isGarbage, tables.database);
-  if (c.isInTransaction) finish(c.reply);
-  else c.park(sweep.then(() => finish));
-}
-
-/** A manifest that cannot be read keeps all keys. */
-function namedPrefixes(tables: TableStore, name: string): string[] {
-  try {
-    const { versions = [], claim = null } = tables.manifestOf(name) ?? {};
-    return [...versions, ...claim ? [claim] : []].map(({ id }) => pagePrefix(name, id));
-  } catch (error) {
-    if (!(error instanceof TableError)) throw error;
-    return [prefixOf(name)];
-  }
+/** Writes a line about a table to the server log. */
+export function logChange({ services, session }: CommandContext, name: string, text: string): void {
+  const { databaseNumber } = session;
+  const place = databaseNumber === 0 ? "" : ` in database ${databaseNumber}`;
+  services.log("info", `table '${name}'${place}: ${text}`);
 }
 
 /** Returns each table's name and the number of its new version. */
@@ -149,12 +116,11 @@ function parseSwitch(c: CommandContext): Map<string, number> {
 /** TABLE.SWITCH name version [name version ...] */
 export const SWITCH: Change = {
   prepare(c: CommandContext): boolean {
-    const tables = TableStore.of(c);
-    const numbers = parseSwitch(c);
+    const access = new TableAccess(c, CONSISTENCY_QUORUM);
+    const versions = [...parseSwitch(c)]
+      .map(([name, number]) => [name, access.tables.versionOf(name, number)] as const);
     function* check(): WaitingWork {
-      for (const [name, number] of numbers) {
-        yield* checkComplete(tables, name, tables.versionOf(name, number));
-      }
+      for (const [name, version] of versions) yield* access.checkComplete(name, version);
     }
     return checkInTimeSlices(c, check());
   },
@@ -166,8 +132,11 @@ export const SWITCH: Change = {
     if (!c.hasLogSpace(numbers.size * MANIFEST_LOG_BYTES)) return;
     let index = 1;
     for (const [name, served] of numbers) {
-      if (!writeManifest(c, name, { ...tables.requireManifest(name), served })) return;
+      const manifest = tables.requireManifest(name);
+      if (!writeManifest(c, name, { ...manifest, served })) return;
       noteChange(c, index);
+      const verb = served < manifest.served ? "rolled back" : "switched";
+      if (served !== manifest.served) logChange(c, name, `${verb} to version ${served}`);
       index += 2;
     }
     c.reply.ok();
@@ -181,6 +150,7 @@ export const DROP: Change = {
     const existed = TableStore.of(c).copyOf(manifestKey(name), 0) !== null;
     if (!writeManifest(c, name, null)) return;
     if (existed) noteChange(c, 1);
+    if (existed) logChange(c, name, "dropped");
     sweepAndReply(c, name, (reply) => reply.integer(existed ? 1 : 0));
   },
 };

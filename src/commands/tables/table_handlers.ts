@@ -1,18 +1,36 @@
 // The handlers of the TABLE commands, and what they have in common.
+import { TABLES_LEVEL } from "../../process/format_levels.ts";
+import { CONSISTENCY_QUORUM } from "../../session.ts";
 import { TableError } from "../../tables/table_error.ts";
+import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { LOAD_STEPS } from "./load_steps.ts";
+import { checkPart, getPart } from "./remote_pages.ts";
 import { type Change, DROP, SWITCH } from "./table_changes.ts";
-import { ERASE } from "./table_erasure.ts";
+import { ERASE, ERASE_PART } from "./table_erasure.ts";
 import { tableGet } from "./table_read.ts";
 import { tableInfo, tableList } from "./table_reports.ts";
+import { fitPart } from "./version_fit.ts";
 
-export const reads = { get: tableGet, info: tableInfo, list: tableList };
-export const changes = { ...LOAD_STEPS, switch: SWITCH, erase: ERASE, drop: DROP };
+export const reads = {
+  get: tableGet,
+  info: tableInfo,
+  list: tableList,
+  getPart,
+  checkPart,
+  fitPart,
+};
+export const changes = {
+  ...LOAD_STEPS,
+  switch: SWITCH,
+  erase: ERASE,
+  drop: DROP,
+  erasePart: ERASE_PART,
+};
 
 export function runRead(c: CommandContext, name: keyof typeof reads): void {
   orError(c, () => {
-    refuseSeveralGroups(c);
+    checkPlace(c, name);
     reads[name](c);
   });
 }
@@ -20,8 +38,7 @@ export function runRead(c: CommandContext, name: keyof typeof reads): void {
 export function prepareChange(c: CommandContext, name: keyof typeof changes): boolean {
   const change: Change = changes[name];
   return orError(c, () => {
-    // A table that was loaded before the cluster had several groups can still be dropped.
-    if (name !== "drop") refuseSeveralGroups(c);
+    checkPlace(c, name);
     return change.prepare?.(c) ?? true;
   }) ?? false;
 }
@@ -30,6 +47,8 @@ export function prepareChange(c: CommandContext, name: keyof typeof changes): bo
 export function runChange(c: CommandContext, name: keyof typeof changes): void {
   const { store } = c;
   const shards = store.shards.filter((shard) => !store.isHeld(shard));
+  // A failover must not take back a change whose pages in other groups are already gone.
+  if (c.services.cluster !== null) choiceOf(c).raise(CONSISTENCY_QUORUM);
   for (const shard of shards) store.beginReentrant(shard);
   try {
     orError(c, () => changes[name].run(c));
@@ -38,16 +57,30 @@ export function runChange(c: CommandContext, name: keyof typeof changes): void {
   }
 }
 
-function refuseSeveralGroups({ services }: CommandContext): void {
-  if (services.cluster?.slots.isShared !== true) return;
-  throw new TableError("tables need a cluster of one group");
+/** Throws if the command cannot run for this client, or in this cluster. */
+function checkPlace(c: CommandContext, name: keyof typeof reads | keyof typeof changes): void {
+  const { services: { cluster }, session, isInTransaction } = c;
+  if (name.endsWith("Part") && session.isNode !== true) {
+    throw new TableError("TABLE._SHARD is only for the nodes of a cluster");
+  }
+  if (cluster === null || name === "drop") return;
+  if (isInTransaction && cluster.slots.isShared) {
+    throw new TableError(
+      "a table's pages are in several groups, so its commands cannot run in a transaction or script",
+    );
+  }
+  if (cluster.formatLevel >= TABLES_LEVEL || name === "list" || name === "info") return;
+  throw new TableError(
+    `tables need the format level ${TABLES_LEVEL}, but group ${cluster.slots.ownGroup} has ` +
+      `${cluster.formatLevel}: once all nodes are upgraded, run ` +
+      `mayfly cluster set-format ${TABLES_LEVEL}`,
+  );
 }
 
 function orError<Result>(c: CommandContext, run: () => Result): Result | undefined {
   try {
     return run();
   } catch (error) {
-    if (!(error instanceof TableError)) throw error;
-    c.reply.error(`ERR ${error.message}`);
+    c.reply.error(TableError.from(error).reply);
   }
 }

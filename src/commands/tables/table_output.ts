@@ -17,8 +17,9 @@ export interface OutputOrder {
 
 /** A reply under construction. Rows are added in the order of their IDs. */
 export interface TableOutput {
-  /** See `ReservedReply`. */
+  /** See `ReservedReply` for these two. */
   build(work: WaitingWork<string | null>): WaitingWork<Finish>;
+  expect(bytes: number): WaitingWork<string | null>;
   /** Waits for the memory to add these rows, which it reads before that. Returns null, or an error. */
   makeRoom(rows: GatheredRows): WaitingWork<string | null>;
   add(rows: GatheredRows): void;

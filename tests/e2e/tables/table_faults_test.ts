@@ -1,5 +1,5 @@
 // suite: long
-// Versioned tables on full, killed, restricted and clustered servers, and in their copies.
+// Versioned tables on full, killed and restricted servers, and in their copies.
 import assert from "node:assert/strict";
 import { ids } from "../../support/data/parquet_files.ts";
 import {
@@ -10,11 +10,13 @@ import {
   tableKeys,
   untilKeys,
 } from "../../support/data/versioned_tables.ts";
-import { needs, needsNodeRuntime, needsUnix } from "../../support/needs.ts";
+import { needsNodeRuntime, needsUnix } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask, fill, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import { ask, fill, untilReply, WAIT_MS } from "../../support/servers/node_group.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { MayflyProcess, runMayfly, startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
 const ROWS = 20_000;
@@ -218,31 +220,56 @@ Deno.test("on Node.js, a table that spills is loaded and served", needsNodeRunti
   await table(0, server, "verify", "users", args[3]);
 });
 
-Deno.test("a table outlives the primary of its shard group", needs("nats-server"), async () => {
+Deno.test("a load switches only once its pages are synced", async () => {
   using folder = new DataDirectory();
-  await using cluster = await NodeGroup.start();
-  const [primary, replica] = await cluster.addPair();
-  for (const night of [1, 2]) await table(0, replica, ...loadOf(folder, night));
-  await ask(primary, "TABLE.ERASE", "users", "IDS", `${ROWS - 1}`);
-  await cluster.kill(primary);
-  await cluster.primary();
-  await untilReply(replica, /night,2/, "TABLE.GET", "users", "IDS", "1");
-  await table(0, replica, "rollback", "users");
-  await table(0, replica, "verify", "users", nightFile(folder, 1, ROWS - 1));
+  using data = new DataDirectory();
+  const holdPath = `${folder.path}/hold`;
+  const preload = new URL("../../support/faults/held_syncs.ts", import.meta.url);
+  preload.searchParams.set("path", holdPath);
+  await using server = await startServer({ flags: data.flags("never"), preloads: [preload.href] });
+  await table(0, server, ...loadOf(folder, 1));
+  Deno.writeTextFileSync(holdPath, "");
+  const loading = table(0, server, ...loadOf(folder, 2));
+  await untilReply(server, /cmd=table\.load\|commit/, "CLIENT", "LIST");
+  await until("a sync is running", () => Deno.statSync(holdPath).size);
+  assert.equal(await nightOf(server, ROWS), 1);
+  Deno.removeSync(holdPath);
+  await loading;
+  assert.equal(await nightOf(server, ROWS), 2);
 });
 
-Deno.test(
-  "with a second shard group, a table is refused, and can be dropped",
-  needs("nats-server"),
-  async () => {
-    using folder = new DataDirectory();
-    await using cluster = await NodeGroup.start();
-    const first = await cluster.primary([await cluster.add()]);
-    await table(0, first, ...loadOf(folder, 1, 500));
-    await cluster.primary([await cluster.add("--cluster-group", "2")]);
-    await untilReply(first, /^\+OK/, "CLUSTER", "GIVE", "2", "0-0");
-    await untilReply(first, /tables need a cluster of one group/, "TABLE.GET", "users", "IDS", "1");
-    assert.match(await table(1, first, ...loadOf(folder, 2, 500)), /need a cluster of one group/);
-    await table(0, first, "drop", "users");
-  },
-);
+Deno.test("the log has a line for each load, switch, rollback and drop", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  await table(0, server, ...loadOf(folder, 1, 5));
+  await table(0, server, ...loadOf(folder, 2, 5), "--no-switch");
+  await table(1, server, ...loadOf(folder, 3, 1));
+  for (const operation of ["switch", "rollback", "drop"]) {
+    await table(0, server, operation, "users");
+  }
+  await server.untilLogged(/table 'users': dropped/);
+  const lines = server.output().stderr.matchAll(/table 'users': (.*)/g);
+  assert.deepEqual([...lines].map(([, text]) => text.replace(/, \d+ bytes/, "")), [
+    "loaded version 1 (5 rows), which is served",
+    "loaded version 2 (5 rows), which is staged",
+    "a load was refused or interrupted",
+    "switched to version 2",
+    "rolled back to version 1",
+    "dropped",
+  ]);
+});
+
+Deno.test("a running load shows its progress, and a killed one counts as abandoned", async () => {
+  using folder = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startServer({ clock });
+  const args = ["table", ...loadOf(folder, 1), "--rate", "500", "-p", `${server.port}`];
+  const loader = new MayflyProcess(args, {});
+  const running = /loading,1,load_percent,[5-9]\d,abandoned,0/;
+  await untilReply(server, running, "TABLE.INFO", "users").finally(() => loader.signal("SIGKILL"));
+  await loader.exitWithin(WAIT_MS);
+  clock.advance(60_000);
+  await untilReply(server, /loading,0,load_percent,,abandoned,1/, "TABLE.INFO", "users");
+  await table(0, server, ...loadOf(folder, 1));
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /abandoned,0/);
+});

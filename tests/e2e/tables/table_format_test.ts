@@ -49,6 +49,12 @@ Deno.test("tables of format 1 are read, verified and refreshed", async () => {
   );
   assert.deepEqual(await ask(server, "TABLE.GET", "types", ...TYPED_IDS), [...rows, null]);
   assert.match(await table(0, server, "status", "types"), /timestamp\[ms, Asia\/Tokyo\], 1 null/);
+  assert.deepEqual(await ask(server, "TABLE.GET", "live", "IDS", "1", "2", "5"), [
+    ["clicks", 70, "taste", ["2"], "_status", 1],
+    ["clicks", 2, "taste", null, "_status", 1],
+    null,
+  ]);
+  assert.match(await table(0, server, "status", "live"), /198 rows/);
   const fileOf = (night: number): string => {
     const id = ids(0, 499);
     const columns = {
@@ -74,10 +80,16 @@ Deno.test("a damaged page, schema or manifest gives rows or an error, and nothin
   const calls: Record<string, string[][]> = {
     types: [TYPED_IDS, ["ARROW", ...TYPED_IDS], [...numbers, "FP32", ...TYPED_IDS]],
     users: [all, ["ARROW", ...all], ["FP64", ...all]],
+    live: [all, ["ARROW", ...all], ["FP32", ...all]],
   };
   const words = fc.oneof(fc.integer({ min: -2, max: 200 }), fc.integer());
   const edits = fc.array(fc.tuple(fc.nat(), words, fc.boolean()), { minLength: 1, maxLength: 4 });
-  const cases = fc.tuple(fc.constantFrom("types", "types", "users"), fc.nat(), edits, fc.nat(9));
+  const cases = fc.tuple(
+    fc.constantFrom("types", "types", "users", "live"),
+    fc.nat(),
+    edits,
+    fc.nat(9),
+  );
   const holds = fc.asyncProperty(cases, async ([name, choice, changes, cut]) => {
     const keys = await tableKeys(server, name);
     const originals = await client.command("MGET", ...keys) as Uint8Array[];

@@ -27,5 +27,8 @@ Deno.test("failureSummary() returns the title, error and line of each failed tes
     "  b",
     "    error: Leaks detected",
   ]);
-  assert.deepEqual(failureSummary("lint found 2 problems"), []);
+  assert.deepEqual(failureSummary("no report\n\nSegmentation fault\n"), [
+    "  no report",
+    "  Segmentation fault",
+  ]);
 });

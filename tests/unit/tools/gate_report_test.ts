@@ -61,7 +61,7 @@ Deno.test("GateReport shows the errors of a failed file and the output of a fail
   report.add({ ...STEP, name: "lint", tests: false }, result([], { output: "bad", exitCode: 1 }));
   const lines = report.lines();
   assert.deepEqual(lines.slice(0, 2), ["\n=== a_test.ts\n ERRORS \nboom\n", "\n=== lint\nbad\n"]);
-  assert.deepEqual(lines.slice(-3, -1), ["FAILED a_test.ts", "FAILED lint"]);
+  assert.deepEqual(lines.slice(-3, -1), ["FAILED lint", "  bad"]);
   assert.equal(lines.at(-1), "0 passed, 2 failed, 0 skipped");
 });
 

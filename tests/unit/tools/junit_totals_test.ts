@@ -53,7 +53,9 @@ Deno.test("junitTotals() distinguishes tests with the same title in two files", 
 
 Deno.test("junitTotals() fails a run whose report is missing, truncated or empty", () => {
   const whole = report(PASSED);
-  assert.deepEqual(totals({ junit: null }).problems, ["the test process wrote no report"]);
+  assert.deepEqual(totals({ junit: null }).problems, [
+    "the test process wrote no report, and exited with 0",
+  ]);
   assert.deepEqual(totals({ junit: null }).failed, 1);
   assert.deepEqual(totals({ junit: whole.slice(0, -20) }).problems, ["the report is cut off"]);
   assert.deepEqual(totals({ junit: report() }).problems, ["no tests found"]);

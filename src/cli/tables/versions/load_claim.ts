@@ -3,9 +3,11 @@ import type { RawReply } from "../../client/connection.ts";
 import { onStopSignal } from "../../stop_signal.ts";
 import type { TableClient } from "./table_client.ts";
 
-const RENEWAL_MS = 5000;
+const RENEWAL_MS = 2000;
 
 export class LoadClaim implements AsyncDisposable {
+  /** Returns the part of the load that is done, from 0 to 1. */
+  progress: () => number = () => 0;
   readonly #ending: AbortController = new AbortController();
   readonly #signals: Disposable = onStopSignal(() =>
     this.#ending.abort(new Error("the load was interrupted"))
@@ -25,7 +27,10 @@ export class LoadClaim implements AsyncDisposable {
     await this.step("BEGIN");
     this.#isHeld = true;
     this.#timer = setInterval(
-      () => this.step("RENEW").catch((error) => this.#ending.abort(error)),
+      () =>
+        this.step("RENEW", Math.floor(100 * this.progress())).catch((error) =>
+          this.#ending.abort(error)
+        ),
       RENEWAL_MS,
     );
   }

@@ -7,7 +7,9 @@ import { Partition } from "./partition.ts";
 import { PARTITIONS, type Shuffle } from "./shuffle.ts";
 
 /** Shorter pages take more memory for their headers and keys, and longer ones are slower to search. */
-const PAGE_BYTES = 4000;
+const PAGE_BYTES = 8000;
+/** Longer rows get pages of half that size, because a page with several could outgrow its record. */
+const SHORT_ROW_BYTES_MAX = 1000;
 /** The most rows per bin on average, unless the rows are short. More bins would only take memory. */
 const BIN_ROWS = 1.25;
 
@@ -19,7 +21,8 @@ export interface BuiltPage {
 }
 
 export function schemeOf(id: string, { rowBytes, rowCount }: Shuffle): PageScheme {
-  const pageCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / PAGE_BYTES), PAGES_MAX));
+  const pageBytes = rowBytes > rowCount * SHORT_ROW_BYTES_MAX ? PAGE_BYTES / 2 : PAGE_BYTES;
+  const pageCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / pageBytes), PAGES_MAX));
   const binBits = Math.ceil(Math.log2(rowCount / pageCount / BIN_ROWS));
   return new PageScheme(id, pageCount, Math.max(0, Math.min(binBits, BIN_BITS_MAX)));
 }

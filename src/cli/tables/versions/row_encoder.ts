@@ -13,6 +13,7 @@ import { hasElement, hasValue } from "./blank_columns.ts";
 import { setNullBit, writeCells } from "./fixed_cells.ts";
 import type { KeptRows } from "./kept_rows.ts";
 import { BLOCK_ROWS_MAX, KeyEncoder, KeyError } from "./key_encoder.ts";
+import { LiveKeyCheck } from "./live_declaration.ts";
 import type { Shuffle } from "./shuffle.ts";
 import { storedColumn, type TypedColumns } from "./typed_columns.ts";
 
@@ -33,6 +34,7 @@ interface TailColumn {
 export class RowEncoder {
   readonly layout: RowLayout;
   readonly #keys: KeyEncoder;
+  readonly #liveKeys: LiveKeyCheck | null;
   readonly #nullCounts: number[];
   /** The columns that have a value other than null and NaN. */
   readonly #filled = new Set<Cell>();
@@ -44,6 +46,7 @@ export class RowEncoder {
   constructor(readonly typed: TypedColumns, readonly seed: number, readonly shuffle: Shuffle) {
     this.layout = new RowLayout(typed);
     this.#keys = new KeyEncoder(typed.keys);
+    this.#liveKeys = typed.live === undefined ? null : new LiveKeyCheck(typed.live, this.layout);
     this.#nullCounts = typed.columns.map(() => 0);
     this.#tailList = this.layout.cells.filter(({ column }) => isVariable(column))
       .map((cell) => ({ cell, values: new Cells("BYTES"), length: null }));
@@ -77,6 +80,7 @@ export class RowEncoder {
         const row = kept === null ? `row ${done + keyError.row + 1}` : "a row";
         throw new Error(`${keyError.message} in ${row} of ${file.path}`);
       }
+      this.#liveKeys?.check(this.#keys, count);
       const bytesBefore = this.shuffle.rowBytes;
       this.#addRows(count);
       const fitting = Math.floor(BLOCK_BYTES * count / (this.shuffle.rowBytes - bytesBefore));

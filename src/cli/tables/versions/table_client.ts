@@ -14,6 +14,7 @@ export interface ColumnInfo {
   readonly name: string;
   readonly type: string;
   readonly nulls: number;
+  readonly live: number;
 }
 
 export interface VersionInfo {
@@ -23,6 +24,7 @@ export interface VersionInfo {
   readonly bytes: number;
   readonly pages: number;
   readonly bad_pages: number;
+  readonly live_key: string | null;
   readonly key: readonly ColumnInfo[];
   readonly columns: readonly ColumnInfo[];
 }
@@ -33,6 +35,8 @@ export interface TableInfo {
   readonly served: number | null;
   readonly max_age_seconds: number | null;
   readonly loading: number;
+  readonly load_percent: number | null;
+  readonly abandoned: number;
   readonly versions: readonly VersionInfo[];
 }
 
@@ -56,6 +60,13 @@ export class TableClient implements Disposable {
     } catch (cause) {
       if (cause instanceof ErrorReply && cause.reason.startsWith("NOPERM") && name !== "") {
         throw new Error(`for the table '${name}', ${cause.message}`, { cause });
+      }
+      if (cause instanceof ErrorReply && cause.reason.startsWith("CROSSSLOT")) {
+        throw new Error(
+          "a cluster of several groups cannot switch these tables at once: switch one after the " +
+            "other, and let readers pass the first table's version to the second",
+          { cause },
+        );
       }
       if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
       const reason = cause.reason.startsWith("ERR unknown command")

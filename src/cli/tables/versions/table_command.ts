@@ -12,6 +12,7 @@ import {
   rateOption,
   TTL_SECONDS_MAX,
 } from "../table_options.ts";
+import { liveColumnsOption, liveOption } from "./live_options.ts";
 import type { ServerOptions } from "./table_client.ts";
 import type { LoadOptions } from "./table_load.ts";
 import type * as Operations from "./table_operations.ts";
@@ -71,6 +72,8 @@ function addLoad(command: Command, output: ToolOutput): void {
     .option("--key <columns>", "the columns that identify a row, separated by commas", parseNames)
     .addOption(columnsOption())
     .addOption(latestOption())
+    .addOption(liveOption())
+    .addOption(liveColumnsOption())
     .option(
       "--max-age <time>",
       "the age at which status reports the table as stale, or 0; later loads keep it",
@@ -84,6 +87,9 @@ function addLoad(command: Command, output: ToolOutput): void {
     .action(async (name: string, path: string, options: LoadOptions) => {
       if (options.keep === 1 && !options.switch) {
         throw new ToolFailure(EXIT_USAGE, "--no-switch cannot be combined with --keep 1");
+      }
+      if ((options.live === undefined) !== (options.liveColumns === undefined)) {
+        throw new ToolFailure(EXIT_USAGE, "--live and --live-columns need each other");
       }
       const { loadTable } = await import("./table_load.ts");
       await loadTable(name, path, options, output);

@@ -73,11 +73,12 @@ async function switchAll(
 }
 
 function describeTable(table: TableInfo): string[] {
-  const { name, served, max_age_seconds: maxAge, loading, versions } = table;
+  const { name, served, max_age_seconds: maxAge, loading, abandoned, versions } = table;
   const facts = [
     served === null ? "no version is served" : `version ${served} is served`,
     ...maxAge === null ? [] : [`its --max-age is ${timeText(maxAge)}`],
-    ...loading ? ["a load is running"] : [],
+    ...loading ? [`a load is running (${table.load_percent} %)`] : [],
+    ...abandoned ? ["the last load did not end"] : [],
   ];
   return [`${name}: ${facts.join(", ")}`, ...versions.toReversed().flatMap(describeVersion)];
 }
@@ -86,8 +87,8 @@ function describeVersion(info: VersionInfo): string[] {
   const { version, age_seconds: age, rows, bytes, key, columns } = info;
   const lines = columnLines([
     ...key.map(({ name, type }) => [name, `${type}, key`] as const),
-    ...columns.map(({ name, type, nulls }) =>
-      [name, `${type}, ${counted(nulls, "null")}`] as const
+    ...columns.map(({ name, type, nulls, live }) =>
+      [name, `${type}, ${live ? `live from ${info.live_key}` : counted(nulls, "null")}`] as const
     ),
   ]);
   const size = `${counted(rows, "row")}, ${formatMemorySize(bytes)}`;

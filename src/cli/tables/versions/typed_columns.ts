@@ -3,6 +3,7 @@ import {
   COLUMNS_MAX,
   isKeyType,
   KEY_COLUMNS_MAX,
+  type LiveColumns,
   STATUS_COLUMN,
   type TableColumn,
 } from "../../../tables/schema.ts";
@@ -20,6 +21,7 @@ import { commonType, tableTypeOf } from "./table_types.ts";
 export interface TypedColumns {
   readonly keys: readonly TableColumn[];
   readonly columns: readonly TableColumn[];
+  readonly live?: LiveColumns;
 }
 
 /** Returns the columns without their counts. Throws if a table cannot have them. */
