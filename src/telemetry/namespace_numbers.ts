@@ -4,7 +4,7 @@ import type { Store } from "../store/store.ts";
 import { SharedCensus } from "./namespace_census.ts";
 import { namespaceBytes } from "./namespace_metrics.ts";
 import type { ServerFacts } from "./server_facts.ts";
-import { sumOf } from "./table/metric_group.ts";
+import { ratio, sumOf } from "./table/metric_group.ts";
 import type { ModelCounter } from "./table/proxy_rows.ts";
 
 export interface NamespaceNumbers {
@@ -64,8 +64,8 @@ export function namespaceNumbers(
       modelCalls: computed,
       computeS,
       savedCalls: computed === 0 ? 0 : hits,
-      ...name === "proxy" && proxyCalls([...metrics.labelled("models").values()]),
       savedS: computeS * hits,
+      ...name === "proxy" && proxyCalls([...metrics.labelled("models").values()]),
       leases: leases.get(name) ?? 0,
       waiters,
       coalesced,
@@ -75,11 +75,15 @@ export function namespaceNumbers(
   });
 }
 
-/** Returns the proxy's own counts, because its leases and hits are inputs, not calls. */
+/** Returns the proxy's own figures, because its leases and hits are inputs, not calls. */
 function proxyCalls(models: readonly Record<ModelCounter, number>[]): Partial<NamespaceNumbers> {
-  return models.length === 0 ? {} : {
-    modelCalls: sumOf(models, (model) => model.calls + model.passedCalls),
-    savedCalls: sumOf(models, (model) => model.avoidedCalls - model.extraCalls),
+  if (models.length === 0) return {};
+  const total = (name: ModelCounter): number => sumOf(models, (model) => model[name]);
+  return {
+    modelCalls: total("calls") + total("passedCalls"),
+    savedCalls: total("avoidedCalls") - total("extraCalls"),
+    computeS: ratio(total("callMs"), total("calls")) / 1000,
+    savedS: total("savedMs") / 1000,
   };
 }
 
