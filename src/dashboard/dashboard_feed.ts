@@ -123,6 +123,8 @@ export class DashboardFeed {
       atMs: nowMs,
       clockSteppedBackMs: fromWallMs(0),
       notReadyReason,
+      errors: source.counter("errors"),
+      loadedKeys: source.wal("loadedEntries"),
       usersVersion: this.#services.users.version,
       nodes: cluster === null ? null : nodesOf(cluster.facts),
       indexes: null,

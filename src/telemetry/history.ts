@@ -14,6 +14,8 @@ export const SAMPLE_FIELDS = [
   "hitsPerS",
   "missesPerS",
   "errorsPerS",
+  // Writes that got an OOM error.
+  "refusedPerS",
   "expiredPerS",
   "evictedPerS",
   "bytesInPerS",

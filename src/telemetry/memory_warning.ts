@@ -1,12 +1,22 @@
 // The warning that keys which cannot be evicted are about to fill the memory.
 import { EVICTION_REMEDIES } from "../protocol/error_replies.ts";
 
-/** The share of `maxmemory` above which the log warns. `deploy/monitoring/alerts.yaml` has it too. */
-const WARNING_SHARE = 4 / 5;
+/**
+ * The share of `maxmemory` above which the log and the dashboard warn.
+ * `deploy/monitoring/alerts.yaml` has it too.
+ */
+export const WARNING_SHARE: number = 4 / 5;
 /** It warns once more above this share, at which writes fail. */
 const FULL_SHARE = 0.99;
 /** The warnings are repeated only after the share has been below this one, because it is an estimate. */
 const RESET_SHARE = 7 / 10;
+
+/** Returns what makes room on a full server. `evictsAnyKey` is for an `allkeys` policy. */
+export function memoryRemedies(evictsAnyKey: boolean): string {
+  return evictsAnyKey
+    ? "raise --maxmemory, or delete tables or keys under a rule with evict=no"
+    : EVICTION_REMEDIES;
+}
 
 export class MemoryWarning {
   /** The share above which the next warning is due. */

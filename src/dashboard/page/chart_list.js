@@ -139,8 +139,11 @@ export function chartList({ families, heatExponentFirst, hasLog }) {
       id: "errors",
       title: "Error replies per second",
       ...countAxis(4),
-      series: [{ label: "errors", colour: "bad", fill: true }],
-      data: columns("errorsPerS"),
+      series: [
+        { label: "errors", colour: "bad", fill: true },
+        { label: "writes refused for memory", colour: "c3" },
+      ],
+      data: columns("errorsPerS", "refusedPerS"),
     },
     {
       id: "clients",

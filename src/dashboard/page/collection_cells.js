@@ -19,12 +19,21 @@ export function formatsOf(rows) {
   return [DEFAULT_FORMAT, "Hex", ...Object.keys(VECTOR_TYPES).filter((type) => types.has(type))];
 }
 
-export function cellOf(cell, format) {
-  return element("td", { className: "mono" }, ...contentOf(cell, format));
+/** A field's name is a button, which calls `onField(field)`. */
+export function cellOf(cell, format, onField) {
+  const { field } = cell;
+  if (field === undefined) return element("td", { className: "mono" }, ...contentOf(cell, format));
+  const name = keyText(field.name);
+  const button = element(
+    "button",
+    { type: "button", className: "link", title: "Edit this field", onclick: () => onField(field) },
+    name.length <= SUMMARY_CHARACTERS ? textNode(name) : `${name.slice(0, SUMMARY_CHARACTERS)}…`,
+  );
+  return element("td", { className: "mono" }, button);
 }
 
 function valuesOf(cell) {
-  if (typeof cell === "number") return [];
+  if (typeof cell === "number" || cell.field !== undefined) return [];
   return Array.isArray(cell) ? cell.map(([, value]) => value) : [cell.value ?? cell];
 }
 
@@ -45,7 +54,8 @@ function valueText(cell, format) {
   return (type && vectorText(bytesOf(value), type)) ?? quotedBytes(value);
 }
 
-function textNode(text) {
+/** Returns a value's text for a cell. A long one is collapsed. */
+export function textNode(text) {
   if (text.length <= UNBROKEN_CHARACTERS) return element("span", { className: "whole" }, text);
   if (text.length <= SUMMARY_CHARACTERS) return text;
   const summary = element("summary", {}, `${text.slice(0, SUMMARY_CHARACTERS)}…`);

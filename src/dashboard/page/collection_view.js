@@ -1,9 +1,11 @@
-// Shows a collection as a paged table, and the consumer groups of a stream.
+// Shows a collection as a paged table, with the consumer groups of a stream and the tools of a hash.
 import { cellOf, formatsOf } from "./collection_cells.js";
 import { COLLECTIONS, readGroups, readPage } from "./collection_pages.js";
 import { DataTable } from "./data_table.js";
 import { element, setText } from "./dom.js";
+import { FieldEditor } from "./field_editor.js";
 import { durationText, ttlText, wholeText } from "./number_texts.js";
+import { SortHeaders } from "./sort_headers.js";
 import { keyText } from "./value_texts.js";
 
 const GROUPS = {
@@ -51,13 +53,22 @@ export class CollectionView {
   /** For each page that is known to exist: where it starts, and the rows before it. */
   #pages = [{ position: undefined, offset: 0 }];
   #index = 0;
+  /** Numbers the reads, so that the reply to an earlier one is ignored. */
+  #readNumber = 0;
+  #search = element("input", { type: "search", ariaLabel: "Find fields", spellcheck: false });
+  #sort;
+  /** Null unless the key is a hash. */
+  #editor = null;
 
-  /** Each page calls `onFormats(names)` with the formats of its values, and awaits `showAs()`. */
-  constructor(api, type, onFormats) {
+  /**
+   * Each page calls `onFormats(names)` with the formats of its values, and awaits `showAs()`.
+   * `onEdited()` is called after the user has changed the key, and must call `load()`.
+   */
+  constructor(api, { key, type }, { onFormats, onEdited }) {
     this.#api = api;
     this.#onFormats = onFormats;
     const headers = COLLECTIONS[type].columns.map((label) =>
-      element("th", { scope: "col" }, label)
+      type === "hash" ? sortHeader(label) : element("th", { scope: "col" }, label)
     );
     const head = element("thead", {}, element("tr", {}, ...headers));
     this.root.append(
@@ -70,6 +81,12 @@ export class CollectionView {
     );
     this.#previous.addEventListener("click", () => this.#showPage(this.#index - 1));
     this.#next.addEventListener("click", () => this.#showPage(this.#index + 1));
+    this.#sort = new SortHeaders(head, null, () => this.#showPage(0));
+    if (type === "hash") this.#addHashTools(new FieldEditor(api, key, onEdited));
+  }
+
+  get hasEdit() {
+    return this.#editor?.hasEdit ?? false;
   }
 
   /** The first expiry time of the fields on the page, or Infinity. */
@@ -95,8 +112,11 @@ export class CollectionView {
 
   /** Draws the page, with its binary values in this format. */
   showAs(format) {
+    const onField = (field) => this.#editor.open(field);
     this.#body.replaceChildren(
-      ...this.#rows.map((row) => element("tr", {}, ...row.map((cell) => cellOf(cell, format)))),
+      ...this.#rows.map((row) =>
+        element("tr", {}, ...row.map((cell) => cellOf(cell, format, onField)))
+      ),
     );
   }
 
@@ -107,25 +127,55 @@ export class CollectionView {
     });
   }
 
+  #addHashTools(editor) {
+    this.#editor = editor;
+    this.#search.placeholder = "Find fields";
+    this.#search.addEventListener("input", () => this.#showPage(0));
+    const add = element("button", { type: "button", onclick: () => editor.open() }, "Add field");
+    this.root.prepend(element("div", { className: "row pager find" }, this.#search, add));
+    this.root.append(editor.root);
+  }
+
   async #showPage(index) {
+    const number = ++this.#readNumber;
     const { position, offset } = this.#pages[index];
+    const { column, direction } = this.#sort;
+    const query = { text: this.#search.value, column, direction };
     try {
-      const { rows, next } = await readPage(this.#api, this.#facts, position);
-      if (index !== this.#index) this.root.firstChild.scrollTop = 0;
+      const { rows, next } = await readPage(this.#api, this.#facts, position, query);
+      if (number !== this.#readNumber) return;
+      if (index !== this.#index) this.root.querySelector("#key-rows").scrollTop = 0;
       this.#index = index;
       if (next !== null) this.#pages[index + 1] = { position: next, offset: offset + rows.length };
       this.#rows = rows;
+      this.#editor?.update(rows.map(([{ field }]) => field));
       this.#onFormats(formatsOf(rows));
       this.#previous.disabled = index === 0;
       this.#next.disabled = next === null;
-      this.#previous.hidden = this.#next.hidden = index === 0 && next === null;
-      this.#range.textContent = rows.length === 0
-        ? "No elements."
-        : `${wholeText(offset + 1)}–${wholeText(offset + rows.length)} of ${
-          wholeText(this.#facts.length)
-        }`;
+      this.#previous.hidden = index === 0 && next === null;
+      this.#next.hidden = this.#previous.hidden;
+      this.#range.textContent = this.#rangeText(offset, query.text !== "", next === null);
     } catch (error) {
+      if (number !== this.#readNumber) return;
+      this.#next.disabled = true;
       this.#range.textContent = error.message;
     }
   }
+
+  #rangeText(offset, isSearch, isLast) {
+    const { length } = this.#rows;
+    const range = `${wholeText(offset + 1)}–${wholeText(offset + length)}`;
+    if (!isSearch) {
+      return length === 0 ? "No elements." : `${range} of ${wholeText(this.#facts.length)}`;
+    }
+    if (length > 0) return `Matches ${range}`;
+    return isLast ? "No field matches." : "No field has matched yet. Next continues the search.";
+  }
+}
+
+function sortHeader(label) {
+  const button = element("button", { type: "button", className: "sort" }, label);
+  const header = element("th", { scope: "col" }, button);
+  header.dataset.sort = label;
+  return header;
 }

@@ -21,15 +21,31 @@ const HARMLESS = new Set(
 export class CommandCatalog {
   #docs;
   #readOnly = new Set();
+  /** Whether each command has subcommands, by its full name. */
+  #isContainer = new Map();
 
   /**
    * Takes the replies of COMMAND DOCS and COMMAND. Either may be empty if the user may not run it.
    */
   constructor(docs = {}, infos = []) {
     this.#docs = new Map(Object.entries(docs));
-    for (const [name, , flags] of infos.flatMap((info) => [info, ...info[9]])) {
+    for (const info of infos.flatMap((each) => [each, ...each[9]])) {
+      const [name, , flags] = info;
       if (flags.includes("readonly")) this.#readOnly.add(name);
+      this.#isContainer.set(name, info[9].length > 0);
     }
+  }
+
+  /** Whether the reply of COMMAND is known. */
+  get hasFlags() {
+    return this.#isContainer.size > 0;
+  }
+
+  /** Returns the command or subcommand that the words name, if the server lacks it, or null. */
+  unknownName(words) {
+    const hasSubcommand = this.#isContainer.get(words[0].toLowerCase()) === true;
+    const names = words.slice(0, hasSubcommand ? 2 : 1);
+    return this.#isContainer.has(names.join("|").toLowerCase()) ? null : names.join(" ");
   }
 
   /** Whether the command changes neither data nor the server. False for unknown commands. */

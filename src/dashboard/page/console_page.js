@@ -5,16 +5,21 @@ import { helpReply } from "./console_help.js";
 import { ConsoleSession } from "./console_session.js";
 import { commandName } from "./console_state.js";
 import { element, setText } from "./dom.js";
-import { wholeText } from "./number_texts.js";
+import { pluralText, wholeText } from "./number_texts.js";
 import { replyText, resultText } from "./reply_texts.js";
 import { argumentText } from "./value_texts.js";
 
 const OUTPUT_ENTRIES_MAX = 500;
+/** Failed commands outlast the other output, as long as they take at most this many entries. */
+const FAILED_ENTRIES_MAX = 250;
+const WAITING_LINES_SHOWN = 3;
 const REPLY_CHARACTERS_MAX = 100_000;
 const HISTORY_MAX = 200;
 const INPUT_ROWS_MAX = 8;
 const HINT = "Type help for the commands. Tab completes, ↑ and ↓ recall earlier commands.";
 const READ_ONLY = "This command is not allowed: the server runs with --dashboard-readonly.";
+const NO_FLAGS = "Not run: with --dashboard-readonly, the console needs the reply of COMMAND " +
+  "to tell reads from writes.";
 /** Lines that may contain a password. They are neither echoed in full nor kept in the history. */
 const SECRET =
   /^(?:auth|hello(?=.* auth )|acl setuser|migrate(?=.* auth2? )|config set(?=.*(?:pass|auth)))\b/is;
@@ -53,7 +58,10 @@ export class ConsolePage {
     });
     this.#input.addEventListener("input", () => this.#suggest());
     this.#input.addEventListener("keydown", (event) => this.#onKey(event));
-    this.#part("clear").addEventListener("click", () => this.#part("output").replaceChildren());
+    this.#part("clear").addEventListener("click", () => {
+      this.#part("output").replaceChildren();
+      this.#part("output").classList.remove("trimmed");
+    });
     this.#part("disconnect").addEventListener("click", () => this.#session.close());
     this.#suggest();
     this.#showPrompt();
@@ -99,37 +107,72 @@ export class ConsolePage {
     }
     this.#lines = this.#lines.concat(lines.filter((line) => line !== ""));
     this.#setLine("");
-    if (!this.#isRunning) this.#runLines();
+    if (this.#isRunning) this.#showWaiting();
+    else this.#runLines();
   }
 
+  /** Runs the waiting lines. If there are several, it ends with the count of those that failed. */
   async #runLines() {
     this.#isRunning = true;
+    let count = 0;
+    let failedCount = 0;
+    let firstFailure = null;
     try {
-      while (this.#lines.length > 0) await this.#runLine(this.#lines.shift());
+      while (this.#lines.length > 0) {
+        const line = this.#lines.shift();
+        this.#showWaiting();
+        const error = await this.#runLine(line);
+        count++;
+        if (error === undefined) continue;
+        failedCount++;
+        firstFailure ??= `${echoOf(line)}\n(error) ${error}`;
+      }
     } finally {
       this.#isRunning = false;
     }
+    if (count === 1 || failedCount === 0) return;
+    const share = `${wholeText(failedCount)} of ${wholeText(count)}`;
+    this.#print("error failures", `${share} commands failed. The first: ${firstFailure}`);
   }
 
+  /** Resolves to the command's error, or to the first one inside its reply, if it has any. */
   async #runLine(line) {
-    const args = splitLine(line);
-    const secret = SECRET.exec(args?.map(argumentText).join(" ") ?? line);
-    if (secret === null && line !== this.#history.at(-1)) {
+    const text = echoOf(line);
+    if (text === line && line !== this.#history.at(-1)) {
       this.#history = [...this.#history, line].slice(-HISTORY_MAX);
     }
     this.#historyIndex = this.#history.length;
-    const echo = this.#print("command", secret === null ? line : `${secret[0]} (redacted)`);
+    const echo = this.#print("command", text);
     echo.dataset.prompt = this.#session.state.prompt;
     const output = this.#print("reply", "…");
-    const reply = await this.#run(args);
+    const reply = await this.#run(splitLine(line));
+    const error = reply.error ?? reply.nestedError;
     this.#showPrompt();
     this.#keepScrolled(() => {
       if (reply.error !== undefined) output.className = "error";
+      if (error !== undefined) [echo, output].forEach((entry) => entry.classList.add("failed"));
       output.textContent = clipped(reply.text ?? `(error) ${reply.error}`);
+    });
+    return error;
+  }
+
+  #showWaiting() {
+    const { length } = this.#lines;
+    const shown = this.#lines.slice(-WAITING_LINES_SHOWN).map(echoOf);
+    this.#keepScrolled(() => {
+      this.#part("waiting").hidden = length === 0;
+      setText(
+        this.#part("waiting-count"),
+        `Waiting for the running command: ${pluralText(length, "line")}. Disconnect cancels all.`,
+      );
+      setText(
+        this.#part("waiting-lines"),
+        [...length > shown.length ? ["…"] : [], ...shown].join("\n"),
+      );
     });
   }
 
-  /** Resolves to `{text}` or `{error}`. */
+  /** Resolves to `{text, nestedError}` or `{error}`. */
   async #run(args) {
     if (args === null) return { error: "Unbalanced quotes." };
     const name = commandName(args);
@@ -139,17 +182,28 @@ export class ConsolePage {
     if (queued === null) await this.#loadCatalog();
     if (state !== this.#session.state) return { error: "Not run: the session has changed." };
     if (name === "help") return helpReply(this.#catalog, args.slice(1).map(argumentText));
-    if (this.#isReadOnly && !this.#catalog.isReadOnly(args)) return { error: READ_ONLY };
+    if (this.#isReadOnly && !this.#catalog.isReadOnly(args)) return { error: this.#refusal(args) };
     const { result, error } = await this.#session.run(args);
     if (error !== undefined) return { error };
     if (queued !== null && result === "QUEUED") return { text: result };
-    return { text: resultText(name, result, queued?.map(commandName)) };
+    return {
+      text: resultText(name, result, queued?.map(commandName)),
+      nestedError: [result].flat().find((each) => each instanceof Error)?.message,
+    };
+  }
+
+  /** Returns why a read-only console does not run a command. */
+  #refusal(args) {
+    if (!this.#catalog.hasFlags) return NO_FLAGS;
+    const unknown = this.#catalog.unknownName(args.map(argumentText));
+    return unknown === null ? READ_ONLY : `There is no command '${unknown}'.`;
   }
 
   /** Drops the waiting lines, which may depend on the connection's transaction. */
   #onClosed() {
     const count = this.#lines.splice(0).length;
     const dropped = count === 0 ? "" : ` Lines that were not run: ${wholeText(count)}.`;
+    this.#showWaiting();
     this.#print("note", `Disconnected.${dropped} The next command connects again.`);
     this.#showPrompt();
   }
@@ -162,7 +216,15 @@ export class ConsolePage {
     const output = this.#part("output"), entry = element("pre", { className }, clipped(text));
     this.#keepScrolled(() => {
       output.append(entry);
-      if (output.childElementCount > OUTPUT_ENTRIES_MAX) output.firstChild.remove();
+      if (output.childElementCount <= OUTPUT_ENTRIES_MAX) return;
+      const keepsFailed = output.getElementsByClassName("failed").length <= FAILED_ENTRIES_MAX;
+      const oldest = keepsFailed
+        ? output.querySelector(":scope > :not(.failed)")
+        : output.firstChild;
+      // A command's reply goes with it.
+      if (oldest.classList.contains("command")) oldest.nextSibling?.remove();
+      oldest.remove();
+      output.classList.add("trimmed");
     }, className === "command");
     return entry;
   }
@@ -245,6 +307,12 @@ export class ConsolePage {
     options[index]?.scrollIntoView({ block: "nearest" });
     this.#input.setAttribute("aria-activedescendant", options[index]?.id ?? "");
   }
+}
+
+/** Returns a line as the console shows it, which is without its passwords. */
+function echoOf(line) {
+  const secret = SECRET.exec(splitLine(line)?.map(argumentText).join(" ") ?? line);
+  return secret === null ? line : `${secret[0]} (redacted)`;
 }
 
 /** Formats a Pub/Sub message, MONITOR lines or another push. */

@@ -2,32 +2,34 @@
 // state.
 import { chartList } from "./chart_list.js";
 import { TimeChart } from "./charts.js";
-import { ConsolePage } from "./console_page.js";
 import { DataTable } from "./data_table.js";
-import { setText, setTextWithUnits } from "./dom.js";
+import { setText, setTextWithUnits, showNotice } from "./dom.js";
 import { FeedClient } from "./feed_client.js";
 import { InferencePage } from "./inference_page.js";
 import { largestFirst, STORED } from "./inference_tables.js";
-import { KeyApi } from "./key_api.js";
-import { KeyBrowser } from "./key_browser.js";
+import { memoryNotice } from "./memory_notice.js";
 import { Navigation } from "./navigation.js";
 import { nodeNotice } from "./node_health.js";
 import { durationText } from "./number_texts.js";
 import { PageHistory } from "./page_history.js";
 import { PasswordDialog } from "./password_dialog.js";
+import { RestartNotice } from "./restart_notice.js";
 import { ServerTables } from "./server_tables.js";
 import { DISK_TILES, OVERVIEW_TILES, PROXY_TILES, Tiles } from "./tiles.js";
 import { upstreamNotice } from "./upstream_notice.js";
+import { UserPages } from "./user_pages.js";
 
 const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
 const CONNECTION_TEXTS = { live: "live", lost: "reconnecting", login: "login required" };
+const TICK_MS = 1000;
 const byId = (id) => document.getElementById(id);
 
 const state = {
   facts: null,
   /**
-   * The pages by name, once the first message has arrived. A page may have `charts` and
-   * `activate()`.
+   * The pages by name, once the first message has arrived. A page may have `charts`;
+   * `activate()`, which is called when it comes into view; and `tick()`, which is called every
+   * second while it is in view.
    */
   pages: {},
   history: null,
@@ -58,6 +60,7 @@ const client = new FeedClient(SOCKET_URL, {
   onMessage,
   onLoginNeeded(reason) {
     onState("login");
+    document.body.classList.add("locked");
     passwordDialog.ask(reason);
   },
 });
@@ -65,6 +68,8 @@ const passwordDialog = new PasswordDialog(byId("password"), (credentials) => {
   client.logIn(credentials);
   state.pages.console?.restart();
 });
+const userPages = new UserPages(client, SOCKET_URL);
+const restartNotice = new RestartNotice(byId("restart"));
 const navigation = new Navigation(byId("navigation"), (name) => {
   byId("window").hidden = name !== "overview" && name !== "inference";
   state.pages[name]?.activate?.();
@@ -85,7 +90,12 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
   for (const { charts = [] } of Object.values(state.pages)) charts.forEach((it) => it.repaint());
   drawCharts();
 });
-document.addEventListener("visibilitychange", drawCharts);
+document.addEventListener("visibilitychange", () => document.hidden || navigation.update());
+// The password and all data are only in the page's memory.
+byId("log-out").addEventListener("click", () => location.reload());
+setInterval(() => {
+  if (!document.hidden && state.connection === "live") state.pages[navigation.current]?.tick?.();
+}, TICK_MS);
 navigation.update();
 client.connect();
 
@@ -109,7 +119,9 @@ function onMessage(message) {
     (diskTiles ??= new Tiles(byId("disk-tiles"), DISK_TILES)).show(now.disk);
   }
   if (now.proxy !== undefined) showProxy(seconds, figures);
-  showNotice(".node-notice", nodeNotice(now.nodes ?? []));
+  showNotices(".node-notice", nodeNotice(now.nodes ?? []));
+  showNotice(byId("memory-notice"), memoryNotice(figures));
+  restartNotice.show(state.facts, now);
   tables.show({ now, slow, parameters });
   state.pages.inference.show(now);
   const { version, workerCount, startedAtMs } = state.facts;
@@ -118,24 +130,24 @@ function onMessage(message) {
   setTextWithUnits(byId("facts"), `${version} · ${workers} · up ${uptime}`);
   state.notReadyReason = now.notReadyReason;
   const isReady = now.notReadyReason === null;
-  if (isReady && state.wasUnavailable) state.pages.keys.refresh?.();
+  if (isReady && state.wasUnavailable) {
+    for (const page of Object.values(state.pages)) page.refresh?.();
+  }
   state.wasUnavailable = !isReady;
   showBanner();
+  // Only now has the slow log of a former user been replaced.
+  document.body.classList.remove("locked");
 }
 
 function showProxy(samples, figures) {
   byId("proxy-tiles").hidden = false;
   proxyTiles ??= new Tiles(byId("proxy-tiles"), PROXY_TILES);
   proxyTiles.show(figures);
-  showNotice(".upstream-notice", upstreamNotice(samples, figures.now.routes));
+  showNotices(".upstream-notice", upstreamNotice(samples, figures.now.routes));
 }
 
-function showNotice(selector, { lines, isFailing }) {
-  for (const notice of document.querySelectorAll(selector)) {
-    notice.hidden = lines.length === 0;
-    notice.classList.toggle("failing", isFailing);
-    setText(notice, lines.join("\n"));
-  }
+function showNotices(selector, content) {
+  for (const notice of document.querySelectorAll(selector)) showNotice(notice, content);
 }
 
 /**
@@ -144,26 +156,28 @@ function showNotice(selector, { lines, isFailing }) {
 function onFacts(facts) {
   const before = state.facts;
   state.facts = facts;
-  if (before !== null) {
-    // The server was restarted with another version or other flags.
-    const differs = (name) => JSON.stringify(before[name]) !== JSON.stringify(facts[name]);
-    if (["version", "isReadOnly", "upstreams"].some(differs)) location.reload();
-    return;
+  // The server may have been restarted with another version or other flags.
+  const differs = (name) => JSON.stringify(before[name]) !== JSON.stringify(facts[name]);
+  if (before === null) createChartPages(facts);
+  else if (["version", "isReadOnly", "upstreams"].some(differs)) {
+    restartNotice.prepareReload();
+    location.reload();
   }
-  const credentials = () => client.credentials, { isReadOnly } = facts;
+  byId("account").hidden = client.credentials === null;
+  setText(byId("user"), client.user);
+  if (!userPages.update(facts)) return;
+  Object.assign(state.pages, userPages.pages);
+  if (facts.hasKeyBrowser) navigation.update();
+  else navigation.remove("keys");
+}
+
+function createChartPages(facts) {
   state.history = new PageHistory(facts);
   if (state.history.choose(state.rangeS)) client.subscribe();
   state.pages = {
     overview: { charts: chartList(facts).map((spec) => new TimeChart(byId("charts"), spec)) },
     inference: new InferencePage(byId("page-inference"), state.history.seconds, facts),
-    keys: facts.hasKeyBrowser
-      ? new KeyBrowser(byId("page-keys"), new KeyApi(credentials), facts)
-      : {},
-    console: new ConsolePage(byId("page-console"), { url: SOCKET_URL, credentials, isReadOnly }),
   };
-  for (const name of ["keys", "console"]) byId(`page-${name}`).inert = false;
-  if (facts.hasKeyBrowser) navigation.update();
-  else navigation.remove("keys");
 }
 
 /** Draws at most once per frame. */
@@ -201,6 +215,7 @@ function showMoment() {
 
 function onState(name) {
   state.connection = name;
+  if (name === "live") passwordDialog.close();
   state.wasUnavailable ||= name !== "live" && state.facts !== null;
   byId("lamp").className = `lamp ${name}`;
   byId("state").textContent = CONNECTION_TEXTS[name];

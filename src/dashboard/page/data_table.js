@@ -2,9 +2,10 @@
 import { element, setText } from "./dom.js";
 
 /**
- * A column has a `label`, and `text(row)` or, for a bar, `part(row)`. Its optional styles are
- * `number`, `mono`, `whole` (no line breaks) and `minor` (hidden on phones). `copy` adds a button
- * that copies the text. `rowClass(row)` returns the class of a whole row.
+ * A column has a `label`, and `text(row)`, `part(row)` for a bar that null hides, or both. Its
+ * optional styles are `number`, `mono`, `whole` (no line breaks) and `minor` (hidden on phones).
+ * `copy` adds a button that copies the text, and `onSelect(row)` makes the text a button.
+ * `rowClass(row)` returns the class of a whole row.
  */
 export class DataTable {
   #columns;
@@ -13,12 +14,15 @@ export class DataTable {
   #defaultEmptyText;
   #scroll;
   #rowClass;
+  #heading;
+  #rows = [];
 
   constructor(parent, { id, title, columns, empty, rowClass }) {
     this.#rowClass = rowClass;
     this.#columns = columns;
     this.#defaultEmptyText = empty;
     const heading = element("h3", { id: `table-${id}` }, title);
+    this.#heading = heading;
     const headers = columns.map((column) =>
       element("th", { scope: "col", className: classes({ ...column, mono: false }) }, column.label)
     );
@@ -34,7 +38,12 @@ export class DataTable {
     this.show([]);
   }
 
+  set title(text) {
+    setText(this.#heading, text);
+  }
+
   show(rows, emptyText = this.#defaultEmptyText) {
+    this.#rows = rows;
     setText(this.#empty, emptyText);
     this.#scroll.hidden = rows.length === 0;
     this.#empty.hidden = rows.length > 0;
@@ -43,18 +52,26 @@ export class DataTable {
     rows.forEach((row, i) => {
       const { cells } = this.#body.rows[i];
       if (this.#rowClass !== undefined) this.#body.rows[i].className = this.#rowClass(row);
-      this.#columns.forEach(({ text, part, copy }, j) => {
-        if (part === undefined) setText(copy ? cells[j].firstChild : cells[j], text(row));
-        else cells[j].firstChild.value = part(row);
+      this.#columns.forEach(({ text, part }, j) => {
+        if (text !== undefined) setText(cells[j].firstElementChild ?? cells[j], text(row));
+        if (part === undefined) return;
+        const value = part(row);
+        Object.assign(cells[j].lastChild, { value: value ?? 0, hidden: value === null });
       });
     });
   }
 
   #addRow() {
+    const index = this.#body.rows.length;
     this.#body.insertRow().append(...this.#columns.map((column, i) => {
       const cell = i === 0 ? element("th", { scope: "row" }) : element("td");
       cell.className = classes(column);
+      if (column.onSelect !== undefined) {
+        const onclick = () => column.onSelect(this.#rows[index]);
+        cell.append(element("button", { type: "button", className: "link", onclick }));
+      }
       if (column.part !== undefined) {
+        if (column.text !== undefined) cell.append(element("span"));
         cell.append(element("progress", { max: 1, ariaLabel: column.label }));
       }
       if (column.copy) cell.append(...copyableText());

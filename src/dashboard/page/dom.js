@@ -14,6 +14,20 @@ export function setText(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }
 
+/** Shows a notice's lines, or hides it if it has none. */
+export function showNotice(notice, { lines, isFailing }) {
+  notice.hidden = lines.length === 0;
+  notice.classList.toggle("failing", isFailing);
+  setTextWithUnits(notice, lines.join("\n"));
+}
+
+/** Returns whether some part of a node is inside the visible part of an area that scrolls. */
+export function isScrolledIntoView(node, area) {
+  const { top, bottom } = node.getBoundingClientRect();
+  const visible = area.getBoundingClientRect();
+  return bottom > visible.top && top < visible.bottom;
+}
+
 /** A figure as `number_texts.js` formats it, with one or two units. */
 const QUANTITY =
   /((?:≈ )?\d[\d.,]*(?:[kMGT]\b|(?: (?:[KMGT]iB|B|[µm]?s|min|h|d)\b| %)(?: \d+ (?:s|min|h)\b)?))/;

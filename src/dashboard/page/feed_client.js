@@ -19,6 +19,8 @@ export class FeedClient {
   #isAwaitingLogin = false;
   /** Whether the credentials have worked before. */
   #wasAccepted = false;
+  /** Why the connection's AUTH has failed, or "". */
+  #loginFailure = "";
   /** The version of the server's users at the connection's first message. */
   #usersVersion = null;
 
@@ -39,10 +41,16 @@ export class FeedClient {
     this.#socket = socket;
     this.#heardAtMs = Date.now();
     this.#usersVersion = null;
+    this.#loginFailure = "";
     const isCurrent = () => this.#socket === socket;
     socket.onopen = () => isCurrent() && this.#start();
     socket.onmessage = ({ data }) => isCurrent() && this.#received(JSON.parse(data));
     socket.onclose = () => isCurrent() && this.#lost();
+  }
+
+  /** The name of the user whose permissions apply. */
+  get user() {
+    return this.credentials?.user ?? "default";
   }
 
   logIn(credentials) {
@@ -63,7 +71,6 @@ export class FeedClient {
       const { user, password } = this.credentials;
       this.#send({ id: "auth", command: ["AUTH", user, password] });
     }
-    this.#send({ id: "name", command: ["CLIENT", "SETNAME", "dashboard"] });
     this.subscribe();
   }
 
@@ -73,29 +80,38 @@ export class FeedClient {
 
   #received({ subscribed, dashboard, id, error = "" }) {
     this.#heardAtMs = Date.now();
-    if (subscribed === "dashboard") {
-      this.#retryMs = RETRY_MS_FIRST;
-      this.#wasAccepted = true;
-      if (!this.#isAwaitingLogin) this.#listener.onState("live");
-    } else if (dashboard !== undefined) {
+    if (subscribed === "dashboard") this.#subscribed();
+    else if (dashboard !== undefined) {
       this.#listener.onMessage(dashboard);
       this.#checkUsers(dashboard.now?.usersVersion);
-    } else if (id === "auth" && error.startsWith("WRONGPASS")) {
-      this.#askForLogin(this.#wasAccepted ? OUTDATED_LOGIN : "Wrong user name or password.");
-    } else if (id === undefined && error.startsWith("NOAUTH")) this.#askForLogin("");
-    else if (id === undefined && error.startsWith("NOPERM")) {
-      this.#askForLogin("The dashboard needs a user who may run INFO.");
+    } else if (id === "auth" && error !== "") {
+      // The reply to the subscription follows, and says whether the server needs a login at all.
+      const wrongLogin = this.#wasAccepted ? OUTDATED_LOGIN : "Wrong user name or password.";
+      this.#loginFailure = error.startsWith("WRONGPASS") ? wrongLogin : error;
+      this.credentials = null;
+    } else if (id === undefined && error.startsWith("NOAUTH")) {
+      this.#askForLogin(this.#loginFailure);
+    } else if (id === undefined && error.startsWith("NOPERM")) {
+      this.#askForLogin(this.#loginFailure || "The dashboard needs a user who may run INFO.");
     }
+  }
+
+  #subscribed() {
+    this.#retryMs = RETRY_MS_FIRST;
+    this.#wasAccepted = true;
+    this.#isAwaitingLogin = false;
+    this.#send({ id: "name", command: ["CLIENT", "SETNAME", "dashboard"] });
+    this.#listener.onState("live");
   }
 
   /** Logs in again if any user has changed, because a connection outlasts its password. */
   #checkUsers(version = this.#usersVersion) {
     this.#usersVersion ??= version;
-    if (version !== this.#usersVersion && !this.#isAwaitingLogin) this.connect();
+    if (version !== this.#usersVersion) this.connect();
   }
 
   #askForLogin(reason) {
-    // A failed AUTH is followed by NOAUTH, which must not replace the reason.
+    // A retry without credentials must not replace the reason.
     if (this.#isAwaitingLogin) return;
     this.credentials = null;
     this.#isAwaitingLogin = true;
@@ -112,9 +128,8 @@ export class FeedClient {
   }
 
   #lost() {
-    // The server closes unauthenticated connections. `logIn()` opens a new one.
-    if (this.#isAwaitingLogin) return;
-    this.#listener.onState("lost");
+    // The server closes unauthenticated connections. A new one shows whether it still needs a login.
+    if (!this.#isAwaitingLogin) this.#listener.onState("lost");
     clearTimeout(this.#retryTimer);
     this.#retryTimer = setTimeout(() => this.connect(), this.#retryMs);
     this.#retryMs = Math.min(RETRY_MS_MAX, this.#retryMs * 2);

@@ -264,7 +264,7 @@ export class InferencePage {
   show(now) {
     this.#now = now;
     this.#queryRates.add(now);
-    const namespaces = leasedPrefixes(now);
+    const { namespaces } = now;
     if (this.#hint !== null) this.#hint.hidden = total(namespaces, "modelCalls") > 0;
     for (const [id, table] of this.#proxyTables) table.show(now[id]);
     this.#prefixes.show(namespaces);

@@ -9,6 +9,7 @@ import {
   timeText,
   wholeText,
 } from "./number_texts.js";
+import { TABLE_PREFIX } from "./table_status.js";
 import { nameOf } from "./upstream_notice.js";
 
 function countColumn(label, field) {
@@ -142,11 +143,12 @@ export const REQUESTS = {
 };
 
 const NO_PREFIXES = "No keys yet. A prefix is the part of a key before its first colon.";
+const PREFIX_LABELS = new Map([[":", "(none)"], [TABLE_PREFIX, "(tables)"]]);
 const PREFIX_COLUMN = {
   label: "Prefix",
   mono: true,
   whole: true,
-  text: ({ name }) => name === "" ? "(none)" : name,
+  text: ({ name }) => PREFIX_LABELS.get(`${name}:`) ?? name,
 };
 const HIT_RATE_COLUMN = {
   label: "Hit rate",

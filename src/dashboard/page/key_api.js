@@ -3,10 +3,12 @@
 // It never reads with GET, GETEX, HGETALL or JSON.GET: under a cache rule they wait, take a lease
 // or miss a stale value. It sends only commands that fit the key's type, so browsing causes no
 // error replies.
+import { CommandClient } from "./command_client.js";
 import { ENTRY_KEY } from "./proxy_entry.js";
 import { bytesOf } from "./value_texts.js";
 
 const COUNT_PER_REQUEST = 500;
+const MISSING_PTTL = -2;
 /** Longer strings are shown in part and cannot be edited. */
 const EDIT_BYTES_MAX = 262_144;
 const PREVIEW_BYTES = 2048;
@@ -15,6 +17,12 @@ const ENTRY_BYTES_MAX = 1_048_576;
 const JSON_BYTES_MAX = 1_048_576;
 export const JSON_TYPE = "ReJSON-RL";
 export const KEY_GONE = "The key no longer exists.";
+const NOT_SAVED = {
+  key: "Not saved: the key has expired or has been deleted.",
+  field: "Not saved: the field has expired or has been deleted.",
+  changed: "Not saved: another client has changed the value. Reload to see it.",
+  exists: "Not saved: the hash already has this field.",
+};
 
 const LENGTH_COMMANDS = {
   string: "STRLEN",
@@ -25,20 +33,7 @@ const LENGTH_COMMANDS = {
   stream: "XLEN",
 };
 
-/**
- * The key browser's client. Keys and values are strings, or `{base64}`. Failures throw an error
- * whose message is for the user.
- */
-export class KeyApi {
-  database = 0;
-  #credentials;
-  #mayUseNoTouch = true;
-
-  /** `credentials()` returns `{user, password}`, or null if none are needed. */
-  constructor(credentials) {
-    this.#credentials = credentials;
-  }
-
+export class KeyApi extends CommandClient {
   /**
    * Searches from a position (undefined at first), and yields `{keys, next}` for each step. `next`
    * is null after the last. A key may repeat. `type` is "" for any. It pauses after about
@@ -74,7 +69,7 @@ export class KeyApi {
       db: this.database,
       ...type === "" ? {} : { type },
     });
-    return this.#fetch(`/v1/keys?${query}`);
+    return this.request(`/v1/keys?${query}`);
   }
 
   /**
@@ -131,72 +126,56 @@ export class KeyApi {
     return { ...facts, value, isComplete, length: isComplete ? length : facts.length };
   }
 
-  /** Stores the text and keeps the TTL. Returns false if the value is no longer `old`. */
+  /** Stores the text and keeps the TTL. Throws if the value is no longer `old`. */
   async write(key, text, old) {
-    return await this.command("SET", key, text, "KEEPTTL", "IFEQ", old) === "OK";
+    if (await this.command("SET", key, text, "KEEPTTL", "IFEQ", old) === "OK") return;
+    throw new Error(await this.#exists(key) ? NOT_SAVED.changed : NOT_SAVED.key);
   }
 
   /**
-   * Sets the TTL, or removes it for null. Returns the new expiry time, which a rule may cap, or
-   * null for a missing key.
+   * Stores a field and keeps its TTL. Throws if its value is no longer `old`, which is null for a
+   * new field. No command compares and sets a field, so the check precedes the write.
+   */
+  async writeField(key, name, text, old) {
+    if (!await this.#exists(key)) throw new Error(NOT_SAVED.key);
+    if (old === null) {
+      if (await this.command("HSETNX", key, name, text) === 0) throw new Error(NOT_SAVED.exists);
+      return;
+    }
+    const [value] = await this.command("HMGET", key, name);
+    if (value !== null && value !== old) throw new Error(NOT_SAVED.changed);
+    const count = await this.command("HSETEX", key, "FXX", "KEEPTTL", "FIELDS", 1, name, text);
+    if (count === 0) throw new Error(NOT_SAVED.field);
+  }
+
+  async #exists(key) {
+    return await this.command("TYPE", key) !== "none";
+  }
+
+  /**
+   * Sets the TTL, or removes it for null. Returns `{expiresAtMs, isChanged}`, or null for a missing
+   * key. A rule may cap the expiry time.
    */
   async expire(key, seconds) {
-    await this.command(...seconds === null ? ["PERSIST", key] : ["EXPIRE", key, seconds]);
+    const count = await this.command(
+      ...seconds === null ? ["PERSIST", key] : ["EXPIRE", key, seconds],
+    );
     const pttl = await this.command("PTTL", key);
-    return pttl === -2 ? null : expiryOf(pttl);
+    return pttl === MISSING_PTTL ? null : { expiresAtMs: expiryOf(pttl), isChanged: count === 1 };
+  }
+
+  /** Returns `{exists, expiresAtMs}` for each key, or null for one that the user may not read. */
+  async expiries(keys) {
+    const replies = await this.commands(keys.map((key) => ["PTTL", key]));
+    return replies.map(({ result }) =>
+      result === undefined
+        ? null
+        : { exists: result !== MISSING_PTTL, expiresAtMs: expiryOf(result) }
+    );
   }
 
   async remove(key) {
     await this.command("DEL", key);
-  }
-
-  /** Returns the command's result, or throws its error. */
-  async command(...args) {
-    const [{ result, error }] = await this.commands([args]);
-    if (error !== undefined) throw new Error(error);
-    return result;
-  }
-
-  /**
-   * Returns `{result}` or `{error}` for each command. Reads do not count as accesses for eviction.
-   */
-  async commands(commands) {
-    const noTouch = this.#mayUseNoTouch ? [["CLIENT", "NO-TOUCH", "ON"]] : [];
-    const select = this.database === 0 ? [] : [["SELECT", this.database]];
-    // SELECT is tried separately: if it were denied, the commands would run in database 0.
-    if (select.length > 0) {
-      const [{ error }] = await this.#post(select);
-      if (error !== undefined) throw new Error(error);
-    }
-    const replies = await this.#post([...noTouch, ...select, ...commands]);
-    if (noTouch.length > 0 && replies[0].error !== undefined) this.#mayUseNoTouch = false;
-    return replies.slice(noTouch.length + select.length);
-  }
-
-  #post(commands) {
-    return this.#fetch("/v1/command", {
-      method: "POST",
-      body: JSON.stringify(commands),
-      headers: { "content-type": "application/json", "mayfly-key-browser": "1" },
-    });
-  }
-
-  async #fetch(path, init = {}) {
-    const credentials = this.#credentials(), headers = { ...init.headers };
-    if (credentials !== null) {
-      const pair = bytesOf(`${credentials.user}:${credentials.password}`);
-      headers.authorization = `Basic ${btoa(String.fromCharCode(...pair))}`;
-    }
-    let response;
-    try {
-      // "omit" keeps the browser from showing its own login prompt.
-      response = await fetch(path, { ...init, headers, credentials: "omit", cache: "no-store" });
-    } catch {
-      throw new Error("Cannot reach the server.");
-    }
-    if (response.ok) return await response.json();
-    const problem = await response.json().catch(() => ({}));
-    throw new Error(problem.detail ?? `The server returned status ${response.status}.`);
   }
 }
 
@@ -204,7 +183,7 @@ export class KeyApi {
  * Returns the glob patterns for a search. A text with `*` is a pattern, and any other is a part of a
  * key. `?` and `[` are common in keys, so a text with them is both.
  */
-function patternsOf(given) {
+export function patternsOf(given) {
   const text = given.trim() || given || "*";
   if (text.includes("*")) return [text];
   const part = `*${text.replace(/[?[\]\\]/g, "\\$&")}*`;

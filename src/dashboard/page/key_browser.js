@@ -1,10 +1,12 @@
 // The Keys page: a search form, and its keys as a list or a tree. The selected key opens in the
 // panel.
+import { offerDatabases } from "./command_client.js";
 import { KeyList } from "./key_list.js";
 import { KeyPanel } from "./key_panel.js";
 import { KeyTree } from "./key_tree.js";
+import { TABLE_PREFIX } from "./table_status.js";
 
-const DATABASE_COUNT = 16;
+const TABLES_HINT = " Tables are on the Tables page.";
 
 export class KeyBrowser {
   #root;
@@ -20,6 +22,12 @@ export class KeyBrowser {
   #position;
   /** Numbers the searches, so that the reply to an earlier one is ignored. */
   #searchNumber = 0;
+  /** Whether the search has left out keys of tables. */
+  #hasSkippedTables = false;
+  /** The JSON of the keys whose TTL the user may not read. Each attempt would be logged. */
+  #unreadable = new Set();
+  #isScanning = false;
+  #isChecking = false;
 
   constructor(root, api, { isClusterNode }) {
     this.#root = root;
@@ -28,6 +36,7 @@ export class KeyBrowser {
     this.#panel = new KeyPanel(this.#part("panel"), api, {
       onChanged: (facts) => this.#list.update(facts),
       onRemoved: (key) => this.#drop(key),
+      onGone: (key) => this.#forget([key]),
     });
     const onSelected = (key) => this.#panel.select(key);
     this.#list = new KeyList(this.#part("table"), onSelected);
@@ -45,7 +54,7 @@ export class KeyBrowser {
       this.#find();
     });
     const database = this.#part("database");
-    for (let i = 0; i < DATABASE_COUNT; i++) database.add(new Option(`db ${i}`, i));
+    offerDatabases(database);
     database.addEventListener("change", () => {
       if (!this.#panel.mayDiscard()) {
         database.value = String(this.#api.database);
@@ -61,16 +70,27 @@ export class KeyBrowser {
     this.#part("more").addEventListener("click", () => this.#findMore());
   }
 
-  /** Lists the first keys when the page is first opened. */
-  activate() {
-    if (this.#query === null) this.#find();
+  get hasEdit() {
+    return this.#panel.hasEdit;
   }
 
-  /** Reads the keys again, after the server has been unavailable. */
+  /** Reads the keys whenever the page comes into view, because the user may have changed them. */
+  activate() {
+    if (this.#query === null) this.#find();
+    else this.refresh();
+  }
+
+  /** Repeats the search until it has as many keys as before, and reads the open key again. */
   refresh() {
     if (this.#query === null) return;
-    this.#find();
+    this.#search(this.#view.size);
     this.#panel.refresh();
+  }
+
+  tick() {
+    this.#panel.tick();
+    this.#list.showTtls();
+    this.#checkShownKeys();
   }
 
   #part(name) {
@@ -81,13 +101,19 @@ export class KeyBrowser {
     const isTree = this.#part("view").querySelector(":checked").value === "tree";
     this.#view = isTree ? this.#tree : this.#list;
     this.#query = [this.#part("text").value, this.#part("type").value];
-    this.#position = undefined;
-    this.#list.clear();
-    this.#tree.clear();
-    return this.#findMore();
+    this.#search(0);
   }
 
-  async #findMore() {
+  #search(countMin) {
+    this.#position = undefined;
+    this.#hasSkippedTables = false;
+    this.#unreadable.clear();
+    this.#list.clear();
+    this.#tree.clear();
+    this.#findMore(countMin);
+  }
+
+  async #findMore(countMin = 0) {
     const number = ++this.#searchNumber;
     const isCurrent = () => number === this.#searchNumber;
     const isFirst = this.#position === undefined;
@@ -95,13 +121,14 @@ export class KeyBrowser {
     const more = this.#part("more");
     const status = this.#part("status");
     more.hidden = true;
+    this.#isScanning = true;
     status.textContent = "Scanning…";
     try {
-      await this.#scan(view, isCurrent);
+      await this.#scan(view, countMin, isCurrent);
       if (!isCurrent()) return;
       view.show(this.#position === null);
       more.hidden = this.#position === null || view.isFull;
-      status.textContent = view.statusText(this.#place);
+      status.textContent = this.#statusText();
       if (!isFirst) (more.hidden ? view.element : more).focus();
     } catch (error) {
       if (!isCurrent()) return;
@@ -109,18 +136,57 @@ export class KeyBrowser {
       status.textContent = error.message;
       more.hidden = !this.#position;
     }
+    this.#isScanning = false;
+  }
+
+  #statusText() {
+    const text = this.#view.statusText(this.#place);
+    return this.#hasSkippedTables ? text.replace(/\.?$/, ".") + TABLES_HINT : text;
   }
 
   /** Adds the next keys to the view. The tree needs only their names. */
-  async #scan(view, isCurrent) {
-    const wantedSize = view.size + view.scanLimits.found;
+  async #scan(view, countMin, isCurrent) {
+    const wantedSize = Math.max(countMin, view.size + view.scanLimits.found);
+    const wantsTables = this.#query[0].trim().startsWith(TABLE_PREFIX);
+    const isListed = (key) =>
+      wantsTables || typeof key !== "string" || !key.startsWith(TABLE_PREFIX);
     const pages = this.#api.scan(...this.#query, this.#position, view.scanLimits.visited);
     for await (const { keys, next } of pages) {
-      const found = view === this.#list ? await this.#api.describe(keys) : keys;
+      const listed = keys.filter(isListed);
+      const found = view === this.#list ? await this.#api.describe(listed) : listed;
       if (!isCurrent()) return;
+      this.#hasSkippedTables ||= listed.length < keys.length;
       view.add(found);
       this.#position = next;
       if (view.size >= wantedSize || view.isFull) return;
+    }
+  }
+
+  /** Updates the TTLs of the keys on the screen, and removes those that no longer exist. */
+  async #checkShownKeys() {
+    const keys = this.#view.shownKeys().filter((key) => !this.#unreadable.has(JSON.stringify(key)));
+    if (this.#isScanning || this.#isChecking || keys.length === 0) return;
+    const number = this.#searchNumber;
+    this.#isChecking = true;
+    // The banner reports a server that cannot be reached.
+    const expiries = await this.#api.expiries(keys).catch(() => null);
+    this.#isChecking = false;
+    if (expiries === null || number !== this.#searchNumber) return;
+    keys.forEach((key, i) => {
+      if (expiries[i] === null) this.#unreadable.add(JSON.stringify(key));
+      else this.#list.update({ key, expiresAtMs: expiries[i].expiresAtMs });
+    });
+    const gone = keys.filter((_, i) => expiries[i]?.exists === false);
+    this.#forget(gone);
+    if (gone.some((key) => this.#panel.isOpen(key))) this.#panel.refresh();
+  }
+
+  /** Removes keys that have expired, or that another client has deleted. */
+  #forget(keys) {
+    const { size } = this.#view;
+    for (const key of keys) this.#view.remove(key);
+    if (this.#view.size < size && !this.#isScanning) {
+      this.#part("status").textContent = this.#statusText();
     }
   }
 

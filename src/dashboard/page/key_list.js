@@ -1,11 +1,10 @@
 // The list view of the Keys page: a sortable table with each key's type, TTL and size.
-import { element, setText } from "./dom.js";
+import { element, isScrolledIntoView, setText } from "./dom.js";
 import { JSON_TYPE } from "./key_api.js";
 import { bytesText, keyCountText, ttlText } from "./number_texts.js";
 import { collator } from "./prefix_tree.js";
+import { SortHeaders } from "./sort_headers.js";
 import { keyText } from "./value_texts.js";
-
-const TICK_MS = 1000;
 
 /** The sort orders, by the `data-sort` attribute of a column header. */
 const COMPARATORS = {
@@ -27,7 +26,9 @@ export class KeyList {
    * `row`.
    */
   #entries = new Map();
-  #sort = { column: "name", direction: 1 };
+  #sort;
+  /** The JSON of the selected key. */
+  #selectedId = null;
   #isComplete = false;
 
   /** `onSelected(key)` returns false if the key was not opened. */
@@ -35,15 +36,7 @@ export class KeyList {
     this.element = root;
     this.#body = root.querySelector("tbody");
     this.#onSelected = onSelected;
-    for (const header of root.querySelectorAll("[data-sort]")) {
-      header.firstElementChild.addEventListener("click", () => {
-        const { column, direction } = this.#sort;
-        const chosen = header.dataset.sort;
-        this.#sort = { column: chosen, direction: chosen === column ? -direction : 1 };
-        this.#showRows();
-      });
-    }
-    setInterval(() => this.#showTtls(), TICK_MS);
+    this.#sort = new SortHeaders(root, "name", () => this.#showRows());
   }
 
   get size() {
@@ -70,9 +63,17 @@ export class KeyList {
     return keyCountText(this.size) + place + (this.#isComplete ? "" : " so far");
   }
 
-  update({ key, type, expiresAtMs, memoryBytes }) {
-    const entry = this.#entries.get(JSON.stringify(key));
+  /** Returns the keys that are on the screen. */
+  shownKeys() {
+    return [...this.#entries.values()].filter(({ row }) => isScrolledIntoView(row, this.element))
+      .map(({ key }) => key);
+  }
+
+  /** Takes the `key`, and those of its facts that are known. */
+  update(facts) {
+    const entry = this.#entries.get(JSON.stringify(facts.key));
     if (entry === undefined) return;
+    const { type, expiresAtMs, memoryBytes } = { ...entry, ...facts };
     Object.assign(entry, { type, expiresAtMs, memoryBytes });
     const { cells } = entry.row;
     setText(cells[1], typeText(type));
@@ -92,9 +93,10 @@ export class KeyList {
 
   #addRow(facts) {
     const name = keyText(facts.key);
+    const id = JSON.stringify(facts.key);
     const row = element(
       "tr",
-      {},
+      { ariaCurrent: id === this.#selectedId ? "true" : null },
       element("th", { scope: "row" }, element("button", { type: "button" }, name)),
       element("td"),
       element("td", { className: "number" }),
@@ -104,8 +106,9 @@ export class KeyList {
       if (!this.#onSelected(facts.key)) return;
       this.#body.querySelector("[aria-current]")?.removeAttribute("aria-current");
       row.ariaCurrent = "true";
+      this.#selectedId = id;
     });
-    this.#entries.set(JSON.stringify(facts.key), { name, row });
+    this.#entries.set(id, { key: facts.key, name, row });
     this.update(facts);
   }
 
@@ -116,14 +119,9 @@ export class KeyList {
     for (const { row } of [...this.#entries.values()].sort(compare)) rows.append(row);
     this.#body.replaceChildren(rows);
     this.element.hidden = this.size === 0;
-    for (const header of this.element.querySelectorAll("[data-sort]")) {
-      const order = direction > 0 ? "ascending" : "descending";
-      header.ariaSort = header.dataset.sort === column ? order : null;
-    }
   }
 
-  #showTtls() {
-    if (this.element.closest("[hidden]") !== null) return;
+  showTtls() {
     for (const { row, expiresAtMs } of this.#entries.values()) {
       setText(row.cells[2], ttlText(expiresAtMs));
     }

@@ -4,12 +4,11 @@ import { CollectionView } from "./collection_view.js";
 import { setTextWithUnits } from "./dom.js";
 import { ExactText } from "./exact_text.js";
 import { JSON_TYPE, KEY_GONE } from "./key_api.js";
-import { bytesText, durationText, wholeText } from "./number_texts.js";
+import { bytesText, ttlText, wholeText } from "./number_texts.js";
 import { ENTRY_KEY, entryText } from "./proxy_entry.js";
 import { bytesOf, formattedJson, hexLines, isBinary, keyText } from "./value_texts.js";
 import { VECTOR_TYPES, vectorText, vectorTypesOf } from "./vectors.js";
 
-const TICK_MS = 1000;
 const HEX_BYTES_MAX = 2048;
 const UNITS = { hash: "field", set: "member", zset: "member", list: "element", stream: "entry" };
 
@@ -18,7 +17,7 @@ export class KeyPanel {
   #api;
   #listener;
   #key = null;
-  /** What `KeyApi.read()` returned. */
+  /** What `KeyApi.read()` returned. `expiresAtMs` is null if the key is gone, and an edit remains. */
   #facts = null;
   /** The stored text with the user's edits. The text area itself shows every line ending as LF. */
   #edited = new ExactText("");
@@ -28,7 +27,7 @@ export class KeyPanel {
   /** Changes whenever a key is opened or closed, so that late replies are ignored. */
   #generation = 0;
 
-  /** The listener has `onChanged(facts)` and `onRemoved(key)`. */
+  /** The listener has `onChanged(facts)`, `onRemoved(key)` after a deletion, and `onGone(key)`. */
   constructor(root, api, listener) {
     this.#root = root;
     this.#api = api;
@@ -42,8 +41,6 @@ export class KeyPanel {
     this.#on("remove", "click", () => this.#confirm(true));
     this.#on("keep", "click", () => this.#confirm(false));
     this.#on("remove-now", "click", () => this.#remove());
-    addEventListener("beforeunload", (event) => this.#hasEdit && event.preventDefault());
-    setInterval(() => this.#tick(), TICK_MS);
   }
 
   /** Opens a key, unless the user keeps an unsaved edit instead. Returns whether it does. */
@@ -55,29 +52,42 @@ export class KeyPanel {
 
   /** Asks the user before an unsaved edit is lost. */
   mayDiscard() {
-    return !this.#hasEdit || confirm(`Discard the unsaved edit of ${keyText(this.#key)}?`);
+    return !this.hasEdit || confirm(`Discard the unsaved edit of ${keyText(this.#key)}?`);
+  }
+
+  isOpen(key) {
+    return JSON.stringify(key) === JSON.stringify(this.#key);
   }
 
   /** Reads the open key again. A collection keeps its page, and an unsaved edit stays. */
   async refresh() {
     if (this.#key === null || this.#isRefreshing) return;
-    if (this.#hasEdit) return this.#report("The edit has not been saved.");
     this.#isRefreshing = true;
-    await this.#try(async (isCurrent) => {
-      const facts = await this.#api.read(this.#key);
-      if (!isCurrent() || this.#hasEdit) return;
-      if (this.#collection === null || facts?.type !== this.#facts.type) {
-        return await this.#show(facts);
-      }
-      this.#showFacts(facts);
-      await this.#collection.load(facts);
-    });
+    await this.#reread();
     this.#isRefreshing = false;
   }
 
-  get #hasEdit() {
+  get hasEdit() {
     const facts = this.#facts;
+    if (this.#collection !== null) return this.#collection.hasEdit;
     return facts !== null && isEditable(facts) && this.#edited.text !== facts.value;
+  }
+
+  #reread() {
+    return this.#try(async (isCurrent) => {
+      const facts = await this.#api.read(this.#key);
+      if (!isCurrent()) return;
+      if (this.#collection !== null && facts?.type === this.#facts.type) {
+        this.#showFacts(facts);
+        return await this.#collection.load(facts);
+      }
+      if (!this.hasEdit) return await this.#show(facts, this.#part("format").value);
+      // The old value stays, because saving compares the key with it.
+      this.#facts.expiresAtMs = facts?.expiresAtMs ?? null;
+      this.#showTtl();
+      if (facts === null) this.#listener.onGone(this.#key);
+      this.#report(`${facts === null ? `${KEY_GONE} ` : ""}The edit has not been saved.`);
+    });
   }
 
   /**
@@ -120,7 +130,8 @@ export class KeyPanel {
     if (facts !== null) this.#listener.onChanged(facts);
   }
 
-  async #show(facts) {
+  /** Shows a key, in `format` if its value has that. */
+  async #show(facts, format = "") {
     this.#showFacts(facts);
     this.#collection = null;
     this.#part("empty").hidden = true;
@@ -128,17 +139,23 @@ export class KeyPanel {
     this.#part("name").textContent = keyText(this.#key);
     for (const name of ["collection", "format"]) this.#part(name).replaceChildren();
     for (const name of ["editor", "preview", "formats"]) this.#part(name).hidden = true;
-    if (facts === null) return this.#report(KEY_GONE);
+    if (facts === null) {
+      this.#listener.onGone(this.#key);
+      return this.#report(KEY_GONE);
+    }
     if (facts.type in COLLECTIONS) {
-      const view = new CollectionView(this.#api, facts.type, (formats) => {
-        if (view === this.#collection) this.#offer(formats);
+      const view = new CollectionView(this.#api, facts, {
+        onFormats: (formats) => view === this.#collection && this.#offer(formats),
+        onEdited: () => view === this.#collection && this.#reread(),
       });
       this.#collection = view;
       this.#part("collection").append(view.root);
       return await view.load(facts);
     }
     if (facts.value === null) return this.#report("The value is too large to display.");
-    this.#offer(formatsOf(facts));
+    const formats = formatsOf(facts);
+    this.#offer(formats);
+    if (formats.includes(format)) this.#part("format").value = format;
     if (isEditable(facts)) {
       this.#part("value").value = facts.value;
       this.#edited = new ExactText(facts.value);
@@ -177,35 +194,28 @@ export class KeyPanel {
     this.#noteChange();
     const { key, value } = this.#facts;
     await this.#try(async (isCurrent) => {
-      if (!await this.#api.write(key, this.#edited.text, value)) {
-        throw new Error("Not saved: another client has changed the value. Reload to see it.");
-      }
+      await this.#api.write(key, this.#edited.text, value);
       const facts = await this.#api.read(key);
       if (!isCurrent()) return;
-      await this.#show(facts);
-      if (facts === null) return;
       // Stay in the editor, even if the text is JSON.
-      if (isEditable(facts)) {
-        this.#part("format").value = "Text";
-        this.#showValue();
-      }
-      this.#report("Saved.");
+      await this.#show(facts, "Text");
+      if (facts !== null) this.#report("Saved.");
     });
   }
 
   async #expire(seconds) {
     await this.#try(async (isCurrent) => {
-      const expiresAtMs = await this.#api.expire(this.#key, seconds);
+      const outcome = await this.#api.expire(this.#key, seconds);
       if (!isCurrent()) return;
       this.#part("ttl").value = "";
-      if (expiresAtMs === null) return await this.#show(null);
+      if (outcome === null) return await this.#show(null);
       if (this.#facts === null) return await this.#open(this.#key);
-      this.#facts.expiresAtMs = expiresAtMs;
+      this.#facts.expiresAtMs = outcome.expiresAtMs;
       this.#listener.onChanged(this.#facts);
       this.#showTtl();
-      if (seconds !== null) this.#report("TTL set.");
-      else if (expiresAtMs === Infinity) this.#report("TTL removed.");
-      else this.#report("The key still expires, because a cache rule limits its age.");
+      const hasFieldTtls = Number.isFinite(this.#collection?.expiresAtMs);
+      const text = seconds === null ? persistText(outcome) : "The key's TTL is set.";
+      this.#report(hasFieldTtls ? `${text} Its fields keep their own TTLs.` : text);
     });
   }
 
@@ -226,8 +236,8 @@ export class KeyPanel {
   }
 
   /** Counts the TTLs down, and reads the key again once it or one of its fields has expired. */
-  #tick() {
-    if (this.#facts === null || this.#root.closest("[hidden]") !== null) return;
+  tick() {
+    if (this.#facts === null || this.#facts.expiresAtMs === null) return;
     this.#showTtl();
     this.#collection?.showTtls();
     const expiresAtMs = Math.min(
@@ -308,8 +318,14 @@ function factsText({ type, length, encoding, memoryBytes }) {
   ].join(" · ");
 }
 
+function persistText({ expiresAtMs, isChanged }) {
+  if (expiresAtMs !== Infinity) {
+    return "The key still expires, because a cache rule limits its age.";
+  }
+  return isChanged ? "The key's TTL is removed." : "The key has no TTL.";
+}
+
 function expiryText(expiresAtMs) {
   if (expiresAtMs === Infinity) return "no TTL";
-  const leftMs = expiresAtMs - Date.now();
-  return leftMs <= 0 ? "expired" : `expires in ${durationText(leftMs / 1000)}`;
+  return expiresAtMs === null ? "" : `expires in ${ttlText(expiresAtMs)}`;
 }

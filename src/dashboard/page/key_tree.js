@@ -1,5 +1,5 @@
 // The tree view of the Keys page: the scanned keys in folders by prefix.
-import { element } from "./dom.js";
+import { element, isScrolledIntoView } from "./dom.js";
 import { keyCountText, wholeText } from "./number_texts.js";
 import { childrenOf, keyOf, nameOf, patternOf, PrefixTree } from "./prefix_tree.js";
 import { keyText } from "./value_texts.js";
@@ -8,6 +8,8 @@ import { keyText } from "./value_texts.js";
 const ROWS_PER_FOLDER = 100;
 const OPEN_FOLDERS_MAX = 20;
 const LABEL_LENGTH_MAX = 200;
+/** The start of the ID of a key's button. */
+const KEY_ID = "key ";
 
 export class KeyTree {
   /** A scan pauses when it has found or visited this many keys. */
@@ -62,11 +64,18 @@ export class KeyTree {
       : `Incomplete: ${count} so far. Prefixes and keys may be missing.`;
   }
 
+  /** Returns the keys that are on the screen. */
+  shownKeys() {
+    return [...this.#buttons]
+      .filter(([id, button]) => id.startsWith(KEY_ID) && isScrolledIntoView(button, this.element))
+      .map(([id]) => keyOf(id.slice(KEY_ID.length)));
+  }
+
   /** Removes a deleted key. Returns the element that should get the focus, if any. */
   remove(key) {
-    const index = [...this.#buttons.keys()].indexOf(`key ${nameOf(key)}`);
+    const index = [...this.#buttons.keys()].indexOf(KEY_ID + nameOf(key));
     this.#tree.delete(key);
-    this.#draw();
+    this.#draw([...this.#buttons].find(([, button]) => button === document.activeElement)?.[0]);
     const buttons = [...this.#buttons.values()];
     return buttons[index] ?? buttons.at(-1);
   }
@@ -109,7 +118,7 @@ export class KeyTree {
   }
 
   #keyRow(name, parent) {
-    const id = `key ${name}`;
+    const id = KEY_ID + name;
     const button = this.#button(id, "branch", () => {
       if (this.#listener.onSelected(keyOf(name))) this.#selectedName = name;
       this.#draw(id);

@@ -31,8 +31,13 @@ export function wholeText(value) {
   return Math.round(value).toLocaleString("en");
 }
 
+/** An exact count with its noun, as in "1 key" and "1,200 keys". */
+export function pluralText(count, noun) {
+  return `${wholeText(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
 export function keyCountText(count) {
-  return `${wholeText(count)} ${count === 1 ? "key" : "keys"}`;
+  return pluralText(count, "key");
 }
 
 /** How long something lasts, in the two largest units. */
@@ -44,9 +49,9 @@ export function durationText(seconds) {
   return `${Math.floor(s / 86_400)} d ${Math.floor(s % 86_400 / 3600)} h`;
 }
 
-/** A sum of model calls' times, which may be below a second. */
+/** A sum of model calls' times. Below a minute it keeps its fraction. */
 export function modelTimeText(seconds) {
-  return seconds > 0 && seconds < 1 ? timeText(seconds * 1e6) : durationText(seconds);
+  return seconds > 0 && seconds < 60 ? timeText(seconds * 1e6) : durationText(seconds);
 }
 
 /** A time range of whole minutes or hours. */
@@ -54,15 +59,22 @@ export function rangeText(seconds) {
   return seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`;
 }
 
-/** The time left until an expiry time, which is Infinity without a TTL and null if unknown. */
+/**
+ * The time left until an expiry time, which is Infinity without a TTL and null if unknown. It stops
+ * at 0 s, because only the server knows whether the TTL has been extended.
+ */
 export function ttlText(expiresAtMs) {
   if (expiresAtMs === null || expiresAtMs === Infinity) return "–";
-  const leftMs = expiresAtMs - Date.now();
-  return leftMs <= 0 ? "expired" : durationText(leftMs / 1000);
+  return durationText((expiresAtMs - Date.now()) / 1000);
 }
 
 export function clockText(atMs) {
   return new Date(atMs).toLocaleTimeString("en-GB");
+}
+
+/** The date and time in the browser's zone, as in "2027-01-08 13:05:09". */
+export function momentText(atMs) {
+  return new Date(atMs).toLocaleString("sv");
 }
 
 function scaled(value, base, units, gap) {

@@ -17,10 +17,7 @@ export class PasswordDialog {
       event.preventDefault();
       const user = dialog.querySelector("#password-user").value || "default";
       const password = this.#password.value;
-      if (password === "") return;
-      this.#password.value = "";
-      this.#isAsking = false;
-      this.#dialog.close();
+      this.close();
       onLogin({ user, password });
     });
   }
@@ -31,5 +28,11 @@ export class PasswordDialog {
     this.#message.textContent = reason;
     if (!this.#dialog.open) this.#dialog.showModal();
     this.#password.focus();
+  }
+
+  close() {
+    this.#password.value = "";
+    this.#isAsking = false;
+    this.#dialog.close();
   }
 }

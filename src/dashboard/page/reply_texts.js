@@ -1,9 +1,8 @@
 // Parses the console's JSON replies, and formats them as redis-cli does.
-import { formattedJson, isBinary, quotedBytes } from "./value_texts.js";
+import { formattedJson, isBinary, nameOfMember, quotedBytes } from "./value_texts.js";
 
 /** A JSON string, and the colon that makes it a member's name. */
 const JSON_STRING = /"([^"\\]*(?:\\.[^"\\]*)*)"(:?)/g;
-const ENCODED_NAME_PREFIX = "base64:";
 /** JSON replies do not distinguish a status or a report from a string. */
 const STATUSES = new Set(["OK", "PONG", "QUEUED", "RESET"]);
 /** The commands whose string is a user's data, and so is neither. */
@@ -31,12 +30,7 @@ function replyOf(value, isNested) {
   const [onlyName, onlyValue] = members.length === 1 ? members[0] : [];
   if (onlyName === "base64") return { base64: onlyValue };
   if (onlyName === "error" && isNested) return new Error(onlyValue);
-  return new Map(members.map(([name, each]) => [nameOf(name), replyOf(each, true)]));
-}
-
-function nameOf(name) {
-  const isEncoded = name.startsWith(ENCODED_NAME_PREFIX);
-  return isEncoded ? { base64: name.slice(ENCODED_NAME_PREFIX.length) } : name;
+  return new Map(members.map(([name, each]) => [nameOfMember(name), replyOf(each, true)]));
 }
 
 /** Formats the result of the named command. `queuedNames` are the commands that an EXEC has run. */

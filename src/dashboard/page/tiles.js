@@ -1,7 +1,7 @@
 // The headline figures at the top of a page.
 import { setText, setTextWithUnits } from "./dom.js";
 import { callTexts } from "./model_calls.js";
-import { bytesText, countText, partText, timeText } from "./number_texts.js";
+import { bytesText, countText, partText, pluralText, timeText } from "./number_texts.js";
 
 /** Their functions receive `now`, `last(field)`, and `recent(...fields)` for the last minute's events. */
 export const OVERVIEW_TILES = [
@@ -17,6 +17,7 @@ export const OVERVIEW_TILES = [
     figure: ({ last }) => countText(last("commandsPerS")),
     detail: ({ last, now }) => {
       if (last("errorsPerS") > 0) return `${countText(last("errorsPerS"))} errors per second`;
+      if (now.errors > 0) return `${pluralText(now.errors, "error")} so far`;
       return now.proxy === undefined ? "no errors" : "no failed commands";
     },
   },
@@ -39,7 +40,10 @@ export const OVERVIEW_TILES = [
     id: "memory",
     label: "Memory used",
     figure: ({ now }) => bytesText(now.memory.usedBytes),
-    detail: ({ now }) => `of ${bytesText(now.memory.limitBytes)}`,
+    detail: ({ now: { memory: { limitBytes, refusedWrites } } }) =>
+      `of ${bytesText(limitBytes)}` +
+      (refusedWrites === 0 ? "" : `, ${pluralText(refusedWrites, "write")} refused`),
+    isWarning: ({ now }) => now.memory.isNearlyFull > 0 || now.memory.refusedWrites > 0,
     part: ({ now }) => now.memory.usedBytes / now.memory.limitBytes,
   },
   {

@@ -4,6 +4,7 @@
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const ESCAPES = { "\n": "n", "\r": "r", "\t": "t", "\x07": "a", "\b": "b", '"': '"', "\\": "\\" };
+const ENCODED_NAME_PREFIX = "base64:";
 const BINARY_BYTES_SHOWN = 24;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]|[^\s"[\]{},:]+/g;
 /** Deeper levels are not indented further, which bounds the size of the formatted text. */
@@ -21,6 +22,17 @@ export function valueOf(bytes) {
   } catch {
     return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")) };
   }
+}
+
+/** Returns the name that a member of a JSON reply stands for. Binary and ambiguous ones are encoded. */
+export function nameOfMember(member) {
+  if (!member.startsWith(ENCODED_NAME_PREFIX)) return member;
+  return valueOf(bytesOf({ base64: member.slice(ENCODED_NAME_PREFIX.length) }));
+}
+
+/** Splits a flat reply of names and values. */
+export function pairsOf(list) {
+  return Array.from({ length: list.length / 2 }, (_, i) => [list[2 * i], list[2 * i + 1]]);
 }
 
 /** Whether the value is not UTF-8, or has control characters other than tabs and line breaks. */

@@ -1,24 +1,52 @@
 // Decodes little-endian vectors.
 
-/** By type: bytes per element, significant digits, and how to read one. */
+/**
+ * By type: the bytes per element, and how to read one. A float that is narrower than a double also
+ * has the bits of its fraction, and the exponent of its smallest normal number.
+ */
 export const VECTOR_TYPES = {
-  FLOAT32: [4, 7, (view, at) => view.getFloat32(at, true)],
-  FLOAT64: [8, 17, (view, at) => view.getFloat64(at, true)],
-  FLOAT16: [2, 4, (view, at) => float16(view.getUint16(at, true))],
-  BFLOAT16: [2, 3, (view, at) => bfloat16(view.getUint16(at, true))],
-  INT8: [1, 3, (view, at) => view.getInt8(at)],
-  UINT8: [1, 3, (view, at) => view.getUint8(at)],
+  FLOAT32: [4, (view, at) => view.getFloat32(at, true), 23, -126],
+  FLOAT64: [8, (view, at) => view.getFloat64(at, true)],
+  FLOAT16: [2, (view, at) => float16(view.getUint16(at, true)), 10, -14],
+  BFLOAT16: [2, (view, at) => bfloat16(view.getUint16(at, true)), 7, -126],
+  INT8: [1, (view, at) => view.getInt8(at)],
+  UINT8: [1, (view, at) => view.getUint8(at)],
 };
+/** This many digits identify any FLOAT32. */
+const DIGITS_MAX = 9;
 
-/** Decodes the bytes as numbers. Returns null if their length does not fit the type. */
+/**
+ * Decodes the bytes as numbers, each the shortest decimal that gives the same element. Returns null
+ * if their length does not fit the type.
+ */
 export function vectorOf(bytes, type) {
-  const [size, digits, read] = VECTOR_TYPES[type];
+  const [size, read, fractionBits, exponentMin] = VECTOR_TYPES[type];
   if (bytes.length === 0 || bytes.length % size !== 0) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return Array.from(
-    { length: bytes.length / size },
-    (_, i) => Number(read(view, i * size).toPrecision(digits)),
-  );
+  const numbers = Array.from({ length: bytes.length / size }, (_, i) => read(view, i * size));
+  if (fractionBits === undefined) return numbers;
+  return numbers.map((number) => shortest(number, fractionBits, exponentMin));
+}
+
+function shortest(value, fractionBits, exponentMin) {
+  if (value === 0 || !Number.isFinite(value)) return value;
+  // The numbers that round to a power of two reach twice as far above it as below it.
+  const middle = value * (1 + 2 ** -(fractionBits + 3));
+  for (let digits = 1; digits < DIGITS_MAX; digits++) {
+    for (const near of [value, middle]) {
+      const decimal = Number(near.toPrecision(digits));
+      if (nearestFloat(decimal, fractionBits, exponentMin) === value) return decimal;
+    }
+  }
+  return Number(value.toPrecision(DIGITS_MAX));
+}
+
+/** Rounds ties to even. */
+function nearestFloat(value, fractionBits, exponentMin) {
+  const exponent = Math.max(exponentMin, Math.floor(Math.log2(Math.abs(value))));
+  const unit = 2 ** (exponent - fractionBits);
+  const units = value / unit;
+  return unit * (Math.abs(units % 1) === 0.5 ? 2 * Math.round(units / 2) : Math.round(units));
 }
 
 /** Returns the types whose size fits the length of the bytes. */
@@ -40,7 +68,9 @@ export function isLikelyFloat32(bytes) {
  */
 export function vectorText(bytes, type) {
   const numbers = vectorOf(bytes, type);
-  return numbers === null ? null : `${type} × ${numbers.length} [${numbers.join(", ")}]`;
+  if (numbers === null) return null;
+  const texts = numbers.map((number) => Object.is(number, -0) ? "-0" : String(number));
+  return `${type} × ${numbers.length} [${texts.join(", ")}]`;
 }
 
 function float16(bits) {

@@ -1,6 +1,7 @@
 // The metrics of memory and eviction.
-import { ADMISSIONS, EVICTION_POLICIES } from "../../config/eviction_policies.ts";
+import { ADMISSIONS, EVICTION_POLICIES, isAllKeys } from "../../config/eviction_policies.ts";
 import { readHostFacts } from "../../process/host.ts";
+import { memoryRemedies, WARNING_SHARE } from "../memory_warning.ts";
 import type { MetricSource } from "../metric_source.ts";
 import { group, type MetricGroup, ratio, section, sumOf, total, zeros } from "./metric_group.ts";
 import { fixed, percent, plain, withHuman } from "./metric_names.ts";
@@ -63,7 +64,11 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
     { help: "The maxmemory limit.", read: (s) => s.services.settings.maxmemoryBytes, info: withHuman("maxmemory"),
       stats: "maxmemory_bytes", prometheus: "mayfly_memory_limit_bytes", history: "limitBytes", dashboard: "memory.limitBytes" },
     { help: "Used memory that eviction cannot free, estimated every second.", read: (s) => s.services.metrics.unevictableBytes,
-      info: "used_memory_unevictable", prometheus: "mayfly_memory_unevictable_bytes" },
+      info: "used_memory_unevictable", prometheus: "mayfly_memory_unevictable_bytes", dashboard: "memory.unevictableBytes" },
+    { read: (s) => s.services.metrics.unevictableBytes / s.services.settings.maxmemoryBytes > WARNING_SHARE ? 1 : 0,
+      dashboard: "memory.isNearlyFull" },
+    { read: (s) => memoryRemedies(isAllKeys(s.services.settings.evictionPolicy)), dashboard: "memory.remedies" },
+    { read: (s) => s.counter("outOfMemory"), history: "refusedPerS", dashboard: "memory.refusedWrites" },
     { read: (s) => s.store.account.overdraftBytes, info: "maxmemory_overdraft" },
     { read: (s) => s.store.account.atomicLimitBytes, info: "maxmemory_hard_limit" },
     { read: (s) => EVICTION_POLICIES[s.services.settings.evictionPolicy], info: "maxmemory_policy" },

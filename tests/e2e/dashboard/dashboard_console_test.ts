@@ -99,7 +99,8 @@ Deno.test("the console runs each line of a paste as one command", needs("chromiu
   await goTo(page, "Console");
   const output = page.getByRole("log");
   await paste(page, "DEL gone\r\n\r\nAUTH nobody hunter2\nGET keepme\n");
-  await untilText(output, /^DEL gone\(integer\) 1AUTH \(redacted\).*GET keepme"2"$/);
+  await untilText(output, /^DEL gone\(integer\) 1AUTH \(redacted\).*GET keepme"2"1 of 3 /);
+  assert.doesNotMatch(await output.innerText(), /hunter2/);
 
   await paste(page, 'SET script "first\nDEL keepme\n"');
   await untilText(output, /Nothing was run: line 1 has unbalanced quotes\.$/);
@@ -108,6 +109,33 @@ Deno.test("the console runs each line of a paste as one command", needs("chromiu
   await page.getByRole("button", { name: "Disconnect" }).click();
   await untilText(output, /Lines that were not run: 1\./);
   assert.equal(await runInConsole(page, "KEYS *"), '1) "keepme"');
+  assert.deepEqual(errors, []);
+});
+
+Deno.test("the console keeps errors and waiting lines in view", needs("chromium"), async () => {
+  await using server = await startServer({ workers: 1 });
+  using client = await connect(server.port);
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
+  await goTo(page, "Console");
+  const output = page.getByRole("log");
+  await paste(page, `SETT first 1\n${"INCR n\n".repeat(299)}`);
+  const text = await untilText(
+    output,
+    /1 of 300 commands failed\. The first: SETT first 1\n.*unknown/,
+  );
+  assert.match(text, /^SETT first 1\(error\) ERR unknown command/);
+  assert.ok(await output.locator("pre").count() <= 500);
+  await paste(page, "MULTI\nLPOP n\nEXEC");
+  await untilText(output, /1 of 3 commands failed\. The first: EXEC\n\(error\) WRONGTYPE/);
+
+  const waiting = page.locator("#console-waiting");
+  for (const line of ["BLPOP queue 0", "GET n", "AUTH nobody hunter2"]) await paste(page, line);
+  await untilText(waiting, /2 lines.*GET n\nAUTH \(redacted\)/s);
+  assert.ok(await waiting.isVisible());
+  await client.command("LPUSH", "queue", "job");
+  await untilText(output, /"job"GET n"299"/);
+  await waiting.waitFor({ state: "hidden" });
   assert.deepEqual(errors, []);
 });
 

@@ -45,8 +45,8 @@ Deno.test("the Keys page shows an entry's model, age and answer as text", chromi
   await untilText(page.locator("#key-preview"), /^000000 {2}4d 46 50 31/);
 
   const vector = await store({ model: "e", input: "a", encoding_format: "base64" }, EMBEDDINGS);
-  const first = Number(vectorOf("a")[0].toPrecision(7));
-  assert.ok((await shownText(page, vector)).includes(`FLOAT32 × 8 [${first}, `));
+  const [, first] = /FLOAT32 × 8 \[([^,]+), /.exec(await shownText(page, vector))!;
+  assert.equal(Math.fround(Number(first)), Math.fround(vectorOf("a")[0]));
 
   model.wordsOf = () => ["long ".repeat(60_000)];
   assert.match(await shownText(page, await store(chat("b"))), /Answer:\nlong .*\n… the rest/);

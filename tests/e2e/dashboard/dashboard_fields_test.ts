@@ -67,6 +67,13 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
     assert.deepEqual((await rowsOf(table)).slice(1), ['odd|"\\xff"|–', "text|12345678|–"]);
   });
 
+  await t.step("shows the shortest decimal of the same float", async () => {
+    await client.command("SET", "floats", bytesOf(Float32Array.of(16777216, 1.0000001, 0.1, -0)));
+    await openKey(page, "floats");
+    await format.selectOption("FLOAT32");
+    await untilText(page.locator("#key-preview"), /\[16777216, 1\.0000001, 0\.1, -0\]$/);
+  });
+
   await t.step("shows a loaded table's floats as decimals, each on one line", async () => {
     const name = "a_long_name_".repeat(9);
     await client.command(
@@ -125,11 +132,11 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
     await second.click();
     await untilText(page.locator("#key-list [aria-current]"), /^edit1/);
     await page.getByRole("button", { name: "Reload" }).click();
-    await page.getByLabel("Database").selectOption("1");
+    await page.locator("#key-database").selectOption("1");
     await choose(page, "Tree");
     await second.click();
     assert.deepEqual(questions, Array(4).fill("Discard the unsaved edit of edit1?"));
-    assert.equal(await page.getByLabel("Database").inputValue(), "0");
+    assert.equal(await page.locator("#key-database").inputValue(), "0");
     assert.equal(await value.inputValue(), "unsaved");
 
     isAccepted = true;

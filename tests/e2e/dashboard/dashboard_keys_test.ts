@@ -81,7 +81,7 @@ Deno.test({
     await client.command("SELECT", "5");
     await client.command("SET", "other", "old");
     await page.getByLabel("Find keys").fill("");
-    await page.getByLabel("Database").selectOption("5");
+    await page.locator("#key-database").selectOption("5");
     await untilText(page.locator("#key-status"), /^1 key$/);
     assert.ok(
       !await page.locator("#key-open").isVisible(),

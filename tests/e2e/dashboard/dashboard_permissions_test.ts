@@ -2,7 +2,13 @@
 // The dashboard for a restricted user, and in read-only mode.
 import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";
-import { goTo, openKey, runInConsole, untilText } from "../../support/clients/dashboard_page.ts";
+import {
+  goTo,
+  logIn,
+  openKey,
+  runInConsole,
+  untilText,
+} from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
 import { connect } from "../../support/clients/resp_client.ts";
 import { startServer } from "../../support/servers/server.ts";
@@ -18,9 +24,7 @@ Deno.test({
     await client.command("MSET", "a:1", "hers", "b:1", "private");
     await using browser = await TestBrowser.start();
     const { page } = await browser.open(`http://127.0.0.1:${server.httpPort}/`);
-    await page.getByLabel("User", { exact: true }).fill("ann");
-    await page.getByRole("textbox", { name: "Password" }).fill("pw");
-    await page.keyboard.press("Enter");
+    await logIn(page, "ann", "pw");
     await goTo(page, "Console");
     assert.equal(await runInConsole(page, "get a:1"), '"hers"');
     assert.match(await runInConsole(page, "get b:1"), /^\(error\) NOPERM/);
@@ -47,6 +51,8 @@ Deno.test({
     for (const line of ["set a 2", "flushall", "config set maxclients 9", "eval 'return 1' 0"]) {
       assert.match(await runInConsole(page, line), /--dashboard-readonly/, line);
     }
+    assert.equal(await runInConsole(page, "gett a"), "(error) There is no command 'gett'.");
+    assert.match(await runInConsole(page, "config gett a"), /There is no command 'config gett'/);
     assert.equal(await runInConsole(page, "get a"), '"1"');
     assert.match(await runInConsole(page, "config get maxclients"), /maxclients/);
   },

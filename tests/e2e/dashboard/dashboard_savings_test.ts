@@ -1,6 +1,7 @@
 // suite: long
 // The dashboard's model calls, saved and made, against the calls that the model server has counted.
 import assert from "node:assert/strict";
+import { modelTimeText } from "../../../src/dashboard/page/number_texts.js";
 import { TestBrowser } from "../../support/clients/browser.ts";
 import { goTo, rowsOf, untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
@@ -40,6 +41,18 @@ Deno.test("the dashboard counts the calls of the model server", needs("chromium"
     assert.ok(rows.some((row) => row.startsWith(`m|${saved}|${made}|`)), `${rows}`);
     const info = String(await proxy.command("INFO", "namespaces"));
     assert.match(info, new RegExp(`"proxy",.*,model_calls=${made},model_calls_saved=${saved},`));
+    const savedS = await proxy.metric("mayfly_proxy_model_seconds_saved_total");
+    const namespaceS = await proxy.metric(
+      'mayfly_namespace_model_seconds_saved{namespace="proxy"}',
+    );
+    assert.ok(Math.abs(namespaceS - savedS) < 1e-6, `${namespaceS} s and ${savedS} s`);
+    assert.match(info, new RegExp(`"proxy",.*,model_s_saved=${Math.round(savedS)},`));
+    const time = modelTimeText(savedS);
+    await untilText(page.locator("#tile-saved-time .figure"), new RegExp(`^${time}$`));
+    await untilText(
+      page.locator("#prefixes tbody tr", { hasText: "proxy" }),
+      new RegExp(`≈ ${time}`),
+    );
     return made;
   };
   /** Sends equal requests, all of which arrive before the model answers. */

@@ -20,6 +20,12 @@ export async function goTo(page: Page, name: string): Promise<void> {
   await page.locator(`#page-${name.toLowerCase()}:not([inert])`).waitFor();
 }
 
+export async function logIn(page: Page, user: string, password: string): Promise<void> {
+  await page.getByLabel("User", { exact: true }).fill(user);
+  await page.getByRole("textbox", { name: "Password" }).fill(password);
+  await page.keyboard.press("Enter");
+}
+
 export async function findKeys(page: Page, text: string): Promise<void> {
   await goTo(page, "Keys");
   await page.getByLabel("Find keys").fill(text);

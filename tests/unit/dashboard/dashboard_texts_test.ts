@@ -1,5 +1,7 @@
 // The dashboard's formatting, parsing and rates, without a browser.
 import assert from "node:assert/strict";
+import { FLOAT_TEXT_BYTES_MAX, writeFloatText } from "../../../src/bytes/float_text.ts";
+import { latin1 } from "../../../src/bytes/latin1.ts";
 import { CommandCatalog } from "../../../src/dashboard/page/command_catalog.js";
 import { splitLine } from "../../../src/dashboard/page/command_line.js";
 import { QueryRates } from "../../../src/dashboard/page/query_rates.js";
@@ -102,6 +104,31 @@ Deno.test("vectorOf() decodes each element type, and other binary data is not ta
   assert.equal(vectorOf(new Uint8Array(5), "FLOAT32"), null);
   assert.ok(isLikelyFloat32(bytes(Float32Array.from(numbers))));
   assert.ok(!isLikelyFloat32(Uint8Array.from({ length: 64 }, (_, i) => i * 37)));
+});
+
+Deno.test("vectorOf() gives the shortest decimal that identifies a float", () => {
+  const halves = Uint16Array.from({ length: 2 ** 16 }, (_, i) => i);
+  const shownHalves: number[] = vectorOf(new Uint8Array(halves.buffer), "FLOAT16")!;
+  assert.deepEqual(shownHalves.map(Math.f16round), [...new Float16Array(halves.buffer)]);
+  const shownBrains: number[] = vectorOf(new Uint8Array(halves.buffer), "BFLOAT16")!;
+  assert.equal(new Set(shownBrains.filter(Number.isFinite)).size, 2 ** 16 - 256 - 1);
+  assert.deepEqual([shownHalves[0x2e66], shownBrains[0x3dcd]], [0.1, 0.1]);
+
+  const text = new Uint8Array(FLOAT_TEXT_BYTES_MAX);
+  const powers = Array.from({ length: 277 }, (_, i) => 2 ** (i - 149));
+  for (
+    const value of [
+      ...powers,
+      ...fc.sample(fc.float({ noNaN: true, noDefaultInfinity: true }), 5000),
+    ]
+  ) {
+    const { buffer } = Float32Array.of(value);
+    const [shown] = vectorOf(new Uint8Array(buffer), "FLOAT32")!;
+    const length = writeFloatText(new DataView(buffer), 0, 4, text, 0);
+    const digitsOf = (number: number): number => number.toExponential().indexOf("e");
+    assert.equal(Math.fround(shown), value);
+    assert.ok(digitsOf(shown) <= digitsOf(Number(latin1(text.subarray(0, length)))), `${value}`);
+  }
 });
 
 Deno.test("CommandCatalog has syntax, completions and read-only commands from the server's replies", async () => {

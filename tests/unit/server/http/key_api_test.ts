@@ -39,8 +39,9 @@ Deno.test("the key browser pages through every type without an error reply", () 
       assert.deepEqual([facts.type, facts.length], [key, 250]);
       assert.ok(facts.memoryBytes > 0 && facts.encoding !== "unknown", key);
       for (let position = undefined; position !== null;) {
-        const page = await readPage(api, facts, position);
-        pages.push(page.rows);
+        const page = await readPage(api, facts, position, { text: "", column: null, direction: 1 });
+        const hashRows = key === "hash" ? page.rows as [{ field: { name: string } }][] : null;
+        pages.push(hashRows?.map(([{ field }, ...cells]) => [field.name, ...cells]) ?? page.rows);
         position = page.next;
       }
       assert.deepEqual(pages.map(({ length }) => length), [100, 100, 50], key);
@@ -57,7 +58,7 @@ Deno.test("the key browser saves a string only if it is unchanged, up to the lon
     await api.commands([["SET", "a", longest], ["SET", "b", `${longest}x`]]);
     assert.equal((await api.read("a"))!.value, longest);
     assert.equal((await api.read("b"))!.isComplete, false);
-    assert.equal(await api.write("a", "new", longest), true);
-    assert.equal(await api.write("a", "newer", longest), false);
+    await api.write("a", "new", longest);
+    await assert.rejects(api.write("a", "newer", longest), /another client has changed/);
     assert.equal((await api.read("a"))!.value, "new");
   }));

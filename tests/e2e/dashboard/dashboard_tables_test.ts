@@ -1,0 +1,241 @@
+// suite: long
+// The dashboard's Tables page in a real browser.
+import assert from "node:assert/strict";
+import axe from "axe-core";
+import type { Page } from "playwright-core";
+import { TestBrowser } from "../../support/clients/browser.ts";
+import {
+  choose,
+  findKeys,
+  goTo,
+  logIn,
+  rowsOf,
+  untilText,
+} from "../../support/clients/dashboard_page.ts";
+import { ids, writeParquet } from "../../support/data/parquet_files.ts";
+import { BY_ID, nightFile, table, tableKeys } from "../../support/data/versioned_tables.ts";
+import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, NodeGroup } from "../../support/servers/node_group.ts";
+import { MayflyProcess, startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
+import { runHere } from "../../support/servers/tool_run.ts";
+
+const HOUR_MS = 3_600_000;
+const need = needs("chromium");
+const nats = needs("nats-server");
+
+/** Looks a row up, and returns the message and the row's cells. */
+async function lookUp(page: Page, id: Record<string, string>): Promise<string[]> {
+  const form = page.locator("#tables-lookup");
+  for (const [name, text] of Object.entries(id)) {
+    await form.getByLabel(name, { exact: true }).fill(text);
+  }
+  await form.getByRole("button", { name: "Get row" }).click();
+  const message = await untilText(page.locator("#tables-message"), /./);
+  return [message, ...await rowsOf(page.locator("#tables-row tbody"))];
+}
+
+function select(page: Page, part: string, name: string): Promise<void> {
+  return page.locator(`#tables-${part}`).getByRole("button", { name, exact: true }).click();
+}
+
+Deno.test("the Tables page", need, async (t) => {
+  using folder = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startServer({ clock, workers: 1 });
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/tables`, {
+    widthPx: 1300,
+  });
+  const list = page.locator("#tables-list");
+  const users = list.locator("tr", { hasText: "users" });
+  const notice = page.locator("#tables-notice");
+  const load = (
+    night: number,
+  ): string[] => ["load", "users", nightFile(folder, night, 20_000), ...BY_ID];
+
+  await t.step("shows what is loaded, and how old it is", async () => {
+    await untilText(list, /No tables yet/);
+    await table(0, server, ...load(1), "--max-age", "26h");
+    await untilText(users, /^usersready1\d+ s1 d 2 h20,0002[\d.]+ KiB\d{4}-/);
+    clock.advance(27 * HOUR_MS);
+    await untilText(users, /^usersstale11 d 3 h/);
+    await untilText(notice, /^users is stale, and is still served: it is 1 d 3 h old/);
+  });
+
+  await t.step("follows a load, and reports one that was abandoned", async () => {
+    const loader = new MayflyProcess(
+      ["table", ...load(2), "--rate", "500", "-p", `${server.port}`],
+      {},
+    );
+    try {
+      await untilText(users, /loading, [1-9]\d? %/);
+      assert.ok(Number(await users.locator("progress").getAttribute("value")) > 0);
+    } finally {
+      loader.signal("SIGKILL");
+      await loader.exit;
+    }
+    clock.advance(HOUR_MS);
+    await untilText(notice, /A load of users was abandoned/);
+    assert.ok(await users.locator("progress").isHidden());
+  });
+
+  await t.step("reads a row of either version", async () => {
+    await table(0, server, ...load(2), "--no-switch");
+    await untilText(page.locator("#tables-versions tbody"), /^2staged.*1served/);
+    assert.deepEqual(await lookUp(page, { id: " 7 " }), [
+      "From version 1.",
+      "night|1",
+      'text|"7/1     "',
+    ]);
+    await select(page, "versions", "2");
+    assert.deepEqual((await lookUp(page, {})).slice(0, 2), ["From version 2.", "night|2"]);
+    assert.deepEqual(await lookUp(page, { id: "-1" }), ["Version 2 has no row with this ID."]);
+    assert.match((await lookUp(page, { id: "seven" }))[0], /no integer/);
+    await table(0, server, "switch", "users");
+    await untilText(page.locator("#tables-versions tbody"), /^2served.*1for rollback/);
+    await untilText(users, /^usersready2/);
+    assert.ok(await notice.isHidden());
+  });
+
+  await t.step(
+    "shows the columns and a row of a table with a composite key and live columns",
+    async () => {
+      const file = writeParquet(folder, "visits.parquet", {
+        shop: ["a b", "c"],
+        id: ids(0, 2),
+        "<i>note": [null, "null"],
+        big: [2n ** 63n - 1n, 0n],
+        ratio: Float32Array.of(1.0000001, NaN),
+      });
+      const live = ["--live", "visit:{shop}:{id}", "--live-columns", "clicks:int64"];
+      await table(0, server, "load", "visits", file, "--key", "shop,id", ...live);
+      await ask(server, "HSET", "visit:a b:0", "clicks", "4");
+      await ask(server, "HSET", "visit:c:1", "clicks", "many");
+      await ask(server, "HSET", "visit:d:2", "clicks", "5");
+      await select(page, "list", "visits");
+      assert.deepEqual(await rowsOf(page.locator("#tables-columns tbody")), [
+        "shop|string|0|key",
+        "id|int64|0|key",
+        "<i>note|string|1 (50.0 %)|file",
+        "big|int64|0|file",
+        "ratio|float32|0|file",
+        "clicks|int64|–|live, from visit:{shop}:{id}",
+      ]);
+      assert.deepEqual(await lookUp(page, { shop: "a b", id: "0" }), [
+        "From version 1.",
+        "<i>note|null",
+        "big|9223372036854775807",
+        "ratio|1.0000001",
+        "clicks|4",
+      ]);
+      assert.match(
+        `${await lookUp(page, { shop: "c", id: "1" })}`,
+        /unreadable.*\|"null".*\|nan,clicks\|null$/,
+      );
+      assert.match(
+        `${await lookUp(page, { shop: "d", id: "2" })}`,
+        /no row with this ID.*clicks\|5$/,
+      );
+    },
+  );
+
+  await t.step("reports damage, passes axe and fits a phone", async () => {
+    await ask(server, "DEL", ...(await tableKeys(server)).filter((key) => key.endsWith(":0")));
+    await untilText(page.locator("#tables-notice.failing"), /Version 2 of users has 1 missing/);
+    await page.evaluate(axe.source);
+    for (const width of [360, 1300]) {
+      await page.setViewportSize({ width, height: 900 });
+      assert.ok(Number(await page.evaluate("document.documentElement.scrollWidth")) <= width);
+      const { violations } = await page.evaluate("axe.run()") as axe.AxeResults;
+      assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
+    }
+  });
+
+  await t.step("keeps the pages out of the key browser", async () => {
+    const status = page.locator("#key-status");
+    await findKeys(page, "");
+    await untilText(status, /^3 keys\. Tables are on the Tables page\.$/);
+    await choose(page, "Tree");
+    await untilText(page.locator("#key-tree"), /^visit: 3 keys$/);
+    await findKeys(page, "mayfly-table:visits:*");
+    await untilText(status, new RegExp(`^${(await tableKeys(server, "visits")).length} keys$`));
+    await goTo(page, "Overview");
+    await untilText(page.locator("#stored tbody"), /^\(tables\)/);
+  });
+
+  await t.step("forgets a dropped table, and keeps the databases apart", async () => {
+    await goTo(page, "Tables");
+    await table(0, server, "drop", "visits");
+    await until("one table", async () => (await rowsOf(list.locator("tbody"))).length === 1);
+    await untilText(page.locator("#tables-versions"), /^Versions of users/);
+    await page.locator("#tables-database").selectOption("1");
+    await untilText(list, /No tables yet/);
+    assert.ok(await page.locator("#tables-open").isHidden());
+  });
+  assert.deepEqual(errors, []);
+});
+
+Deno.test("the Tables page serves restricted users, also in read-only mode", need, async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer({ workers: 1, flags: ["--dashboard-readonly"] });
+  for (const name of ["items", "users"]) {
+    await table(0, server, "load", name, nightFile(folder, 1, 10), ...BY_ID);
+  }
+  const rules = [
+    "ann on >pw +info +table.get +table.info +table.list %R~users",
+    "bob on >pw +info +table.get %R~users",
+    "default -info",
+  ];
+  for (const rule of rules) await ask(server, "ACL", "SETUSER", ...rule.split(" "));
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/tables`);
+  const users = page.locator("#tables-list tr", { hasText: "users" });
+  await logIn(page, "ann", "pw");
+  await untilText(users, /^usersready/);
+  assert.equal((await lookUp(page, { id: "7" }))[1], "night|1");
+  await ask(server, "ACL", "LOG", "RESET");
+  await table(0, server, "load", "users", nightFile(folder, 2, 10), ...BY_ID);
+  await untilText(users, /^usersready2/);
+  assert.ok(!(await ask(server, "ACL", "LOG") as unknown[][]).flat().includes("ann"));
+
+  await Promise.all([
+    page.waitForEvent("load"),
+    page.getByRole("button", { name: "Log out" }).click(),
+  ]);
+  await logIn(page, "bob", "pw");
+  await untilText(page.locator("#tables-status"), /may not run TABLE\.LIST/);
+  await page.getByLabel("Table name").fill("users");
+  await page.keyboard.press("Enter");
+  assert.deepEqual((await lookUp(page, { ID: "7" })).slice(0, 2), ["From version 2.", "night|2"]);
+  assert.deepEqual(errors, []);
+});
+
+Deno.test("each node of a cluster shows all tables", nats.ignore ? nats : need, async () => {
+  using folder = new DataDirectory();
+  await using group = await NodeGroup.start();
+  const [primary, replica] = await group.addPair();
+  const other = await group.add("--cluster-group", "2");
+  await group.primary([other]);
+  assert.equal((await runHere("cluster", "add-group", "2", "--port", `${primary.port}`)).code, 0);
+  // The two names have slots in different groups.
+  for (const name of ["a", "b"]) {
+    await table(0, primary, "load", name, nightFile(folder, 1, 20_000), ...BY_ID);
+  }
+  await using browser = await TestBrowser.start();
+  for (const node of [primary, replica, other]) {
+    const { page, errors } = await browser.open(`http://127.0.0.1:${node.httpPort}/#/tables`);
+    await untilText(page.locator("#tables-list tbody"), /^aready1.*bready1/);
+    for (const name of ["a", "b"]) {
+      await select(page, "list", name);
+      assert.deepEqual((await lookUp(page, { id: "19999" })).slice(1), [
+        "night|1",
+        'text|"19999/1 "',
+      ]);
+    }
+    assert.deepEqual(errors, []);
+    await page.close();
+  }
+});
