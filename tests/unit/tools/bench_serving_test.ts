@@ -54,31 +54,32 @@ Deno.test("capacityFigures() counts the fixed overhead in the items held, but no
 
 Deno.test("servingChart() draws each row's medians to scale, on a background of its own", () => {
   const chart = servingChart(reportOf(
-    ["features memory 50", "mayfly", { itemsIn1Gib: 2_004_000 }],
-    ["features memory 50", "redis", { itemsIn1Gib: 1_002_000 }],
-    ["field_ttls memory 50", "mayfly", { itemsIn1Gib: 1_900_000 }],
-    ["features hset 50", "mayfly", { cpuUsPerOp: 1 }],
-    ["features hset 50", "mayfly", { cpuUsPerOp: 2.5 }],
-    ["features hset 50", "mayfly", { cpuUsPerOp: 90 }],
-    ["features hset 50", "valkey-tuned", { cpuUsPerOp: 10 }],
+    ["versioned 10 load", "mayfly", { throughputPerS: 2_004_000 }],
+    ["versioned 10 load", "redis", { throughputPerS: 1_002_000 }],
+    ["versioned mixed load", "mayfly", { throughputPerS: 1_900_000 }],
+    ["versioned 50 memory", "mayfly", { bytesPerKey: 100 }],
+    ["versioned 50 memory", "mayfly", { bytesPerKey: 250 }],
+    ["versioned 50 memory", "mayfly", { bytesPerKey: 9000 }],
+    ["versioned 50 memory", "redis", { bytesPerKey: 1000 }],
   ))!;
   const widths = [...chart.matchAll(/<rect x="\d+" y="\d+" width="(\d+)"/g)];
   assert.deepEqual(widths.map(([, width]) => Number(width)), [220, 110, 220, 55, 220]);
-  for (const text of [">2,000,000<", ">2.5 µs<", ">Valkey, tuned<", '<rect class="card"']) {
+  for (const text of [">2,000,000<", ">250<", ">Redis, packed<", '<rect class="card"']) {
     assert.ok(chart.includes(text), text);
   }
-  assert.doesNotMatch(chart, /NaN|256 MiB/);
+  assert.doesNotMatch(chart, /NaN|1,536/);
   assert.equal(servingChart(reportOf(["get", "mayfly", { cpuUsPerOp: 1 }])), null);
 });
 
-Deno.test("servingChart() draws the time to a matrix above the other panels", () => {
+Deno.test("servingChart() draws the reads above the other panels", () => {
   const chart = servingChart(reportOf(
-    ["matrix 1000x50", "mayfly", { latencyUsP50: 2840 }],
-    ["matrix 1000x50", "redis", { latencyUsP50: 46_000 }],
-    ["features memory 50", "mayfly", { itemsIn1Gib: 2_000_000 }],
+    ["versioned 50 read 1000", "mayfly", { latencyUsP50: 2840 }],
+    ["versioned 50 read 1000", "redis", { latencyUsP50: 46_000 }],
+    ["versioned 50 read 1000", "redis-socket", { latencyUsP50: 3000 }],
+    ["versioned 50 load", "mayfly", { throughputPerS: 2_000_000 }],
   ))!;
   const texts = [...chart.matchAll(/<text x="20" y="(\d+)"/g)].map(([, y]) => Number(y));
   assert.deepEqual(texts, [32, 58, 74, 90, 122, 148, 164]);
-  assert.match(chart, />mayfly, HMATRIX<.*>2\.8 ms<.*>Redis, pipeline<.*>46 ms<.*>Items held/s);
-  assert.doesNotMatch(chart, /Feast|CPU per request/);
+  assert.match(chart, />mayfly, table<.*>2\.8 ms<.*>Redis, packed<.*>46 ms<.*>Rows loaded/s);
+  assert.doesNotMatch(chart, /one ID|Bytes per row/);
 });
