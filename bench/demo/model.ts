@@ -1,4 +1,4 @@
-// `deno task model`: a model server for the tutorial, the examples and `bench:savings`.
+// `deno task model`: a model server for the README, the examples and `bench:savings`.
 import { parseModelOptions } from "./model_options.ts";
 import { serveModel } from "./simulated_model.ts";
 import { spawnTrainedModel } from "./trained_process.ts";

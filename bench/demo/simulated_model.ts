@@ -1,4 +1,4 @@
-// The demo's simulated model on a fixed port, for the tutorial and the examples.
+// The demo's simulated model on a fixed port, for the README and the examples.
 import { crc32 } from "node:zlib";
 import { MockModel, type ModelCall, sendJson } from "../../tests/support/proxy/mock_model.ts";
 import type { ModelOptions } from "./model_options.ts";

@@ -1,4 +1,4 @@
-// The manual's tables of commands, generated from their definitions.
+// The manual's lists of commands, generated from their definitions.
 import type { Command } from "../../src/commands/command.ts";
 import { type CommandArgument, parseSyntax } from "../../src/commands/command_syntax.ts";
 import { listedSubcommands } from "../../src/commands/define_command.ts";
@@ -50,42 +50,42 @@ const TITLES: Readonly<Record<typeof GROUPS[number], string>> = {
 /** Matches the `since` of commands that Redis does not have. */
 const OWN_VERSION = /^0\./;
 
-/** Returns a Markdown section for each command group. */
+/** Returns the commands of Redis by group, and then a table with the syntax of mayfly's own. */
 export function commandTables(): string {
-  return GROUPS.map((group) => `### ${TITLES[group]}\n\n${groupText(group)}`).join("\n\n");
-}
-
-function groupText(group: string): string {
-  const topLevel = COMMANDS.topLevel.filter(({ definition }) => definition.group === group)
-    .sort((a, b) => a.name < b.name ? -1 : 1);
-  if (group === "cluster") {
-    const names = topLevel.map((command) => code(command.name.toUpperCase())).join(", ");
-    return `${names} work on [cluster nodes](../cluster.md#clients). A standalone server replies \`-ERR This instance has cluster support disabled\`.`;
-  }
-  const commands = topLevel.flatMap((command) => {
-    const subcommands = listedSubcommands(command);
-    return subcommands.length === 0 ? [command] : subcommands;
+  const lists = GROUPS.flatMap((group) => {
+    const commands = commandsOf(group).filter((command) => !isOwn(command));
+    return commands.length === 0 ? [] : `- **${TITLES[group]}:** ${nameList(commands)}`;
   });
-  if (group === "search" || group === "table") {
-    return syntaxTable(commands.filter((each) => !isInternal(each)));
-  }
-  return nameList(commands);
+  const own = GROUPS.flatMap(commandsOf).filter(isOwn);
+  return `${lists.join("\n")}\n\n${syntaxTable(own)}`;
 }
 
-/** Lists Redis's commands by name, because its manual has their syntax, and the others in full. */
+function commandsOf(group: string): Command[] {
+  return COMMANDS.topLevel.filter(({ definition }) => definition.group === group)
+    .sort((a, b) => a.name < b.name ? -1 : 1)
+    .flatMap((command) => {
+      const subcommands = group === "cluster" ? [] : listedSubcommands(command);
+      return subcommands.length === 0 ? [command] : subcommands;
+    })
+    .filter((command) => !isInternal(command));
+}
+
+/** Lists Redis's commands by name, because its manual has their syntax. */
 function nameList(commands: readonly Command[]): string {
-  const names = commands.filter((command) => !isOwn(command)).map(nameCell).join(", ");
-  const own = commands.filter(isOwn);
-  return own.length === 0 ? names : `${names}\n\n${syntaxTable(own, "not in Redis")}`;
+  const families = Map.groupBy(commands.map(({ name }) => name.split("|")), ([name]) => name);
+  return [...families].map(([name, members]) => {
+    const subcommands = members.flatMap((words) => words.slice(1)).join(", ");
+    return (subcommands === "" ? name : `${name} (${subcommands})`).toUpperCase();
+  }).map((text) => text.replace(/[\w.-]+/g, code)).join(", ");
 }
 
 /** Returns a table in which commands with the same arguments share a row. */
-function syntaxTable(commands: readonly Command[], title = "commands"): string {
+function syntaxTable(commands: readonly Command[]): string {
   const groups = Map.groupBy(commands, syntaxCell);
   const rows = [...groups.values()].map((same) =>
     `| ${same.map(nameCell).join(", ")} | ${syntaxCell(same[0])} |`
   );
-  return [`| ${title} | arguments |`, "|---|---|", ...rows].join("\n");
+  return ["| not in Redis | arguments |", "|---|---|", ...rows].join("\n");
 }
 
 function isOwn({ definition }: Command): boolean {
@@ -93,7 +93,7 @@ function isOwn({ definition }: Command): boolean {
 }
 
 function isInternal({ name }: Command): boolean {
-  return /^(?:ft\._shard|table\._shard|table\.load)\|/.test(name);
+  return /^(?:ft\._shard|table\.load|table\._shard|client\|replay)\b/.test(name);
 }
 
 function nameCell({ name }: Command): string {

@@ -17,22 +17,21 @@ export function flagTables(): string {
   const lines: string[] = [];
   const parameters = changeableParameters();
   for (const group of FLAG_GROUPS) {
-    lines.push("", `### ${group}`, "");
-    const names = FLAG_NAMES.filter((name) => FLAGS[name].group === group);
-    const hasParameters = names.some((name) => parameters.has(name));
-    const head = ["flag", "default", ...hasParameters ? ["CONFIG SET"] : [], "meaning"];
-    lines.push(`| ${head.join(" | ")} |`, `|${"---|".repeat(head.length)}`);
-    for (const name of names) {
+    lines.push("", `### ${group}`, "", "| flag | default | meaning |", "|---|---|---|");
+    for (const name of FLAG_NAMES.filter((each) => FLAGS[each].group === group)) {
       const { fallback, byDefault, help } = FLAGS[name] as Flag<unknown>;
-      const parameter = parameters.get(name);
-      const cells = [code(flagTerm(name)), fallback === null ? byDefault ?? "" : code(fallback)];
-      // CONFIG SET also takes the flag's own name.
-      const spellings = parameter === undefined ? [] : [...new Set([parameter, name])];
-      if (hasParameters) cells.push(spellings.map((each) => code(each)).join(", "));
-      lines.push(`| ${cells.join(" | ")} | ${escaped(help)} |`);
+      const value = fallback === null ? byDefault ?? "" : code(fallback);
+      lines.push(`| ${flagCell(name, parameters.get(name))} | ${value} | ${escaped(help)} |`);
     }
   }
   return lines.slice(1).join("\n");
+}
+
+/** Returns the flag, in bold if CONFIG SET can change it, and its other name there. */
+function flagCell(name: FlagName, parameter: string | undefined): string {
+  const flag = code(flagTerm(name));
+  if (parameter === undefined) return flag;
+  return parameter === name ? `**${flag}**` : `**${flag}**, ${code(parameter)}`;
 }
 
 /** Returns the CONFIG SET parameter of each flag that can be changed at run time. */

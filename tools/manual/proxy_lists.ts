@@ -49,10 +49,14 @@ function ignoredFields(): string {
 }
 
 function gatewayDirectives(): string {
-  const rows = GATEWAY_DIRECTIVES.map(({ maker, place, name, value, equivalent }) =>
-    `| ${maker} | the ${place} ${code(`${name}: ${value}`)} | ${code(equivalent)} |`
-  );
-  return ["| defined by | in a request | counts as |", "|---|---|---|", ...rows].join("\n");
+  const byEffect = Map.groupBy(GATEWAY_DIRECTIVES, ({ equivalent }) => equivalent);
+  const rows = [...byEffect].map(([equivalent, directives]) => {
+    const texts = directives.map(({ maker, place, name, value }) =>
+      `${maker}'s ${place} ${code(`${name}: ${value}`)}`
+    );
+    return `| ${code(equivalent)} | ${texts.join(", ")} |`;
+  });
+  return ["| counts as | in a request |", "|---|---|", ...rows].join("\n");
 }
 
 function allowedPaths(): string {

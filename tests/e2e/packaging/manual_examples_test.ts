@@ -55,9 +55,8 @@ Deno.test({
   ...needs("curl", "nc", "sh"),
   fn: async () => {
     using clock = new ServerClock();
-    // tutorial_test.ts runs the requests to the model proxy.
     const found = blocks.filter((block) => !isWalkthrough(block) && !movesTextPort(block)).flat()
-      .filter(({ command }) => /^curl (?!.*:7272)|\| nc /.test(command));
+      .filter(({ command }) => /^curl |\| nc /.test(command));
     assert.ok(found.length >= 12, `only ${found.length} examples were found`);
     using data = new DataDirectory();
     await using server = await startServer({ clock, workers: 2, flags: data.flags("interval") });

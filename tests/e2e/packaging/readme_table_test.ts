@@ -1,5 +1,5 @@
 // suite: long
-// The README's first job runs as printed: it writes a Parquet file, loads it, and reads a matrix.
+// The README's first job runs as printed: it writes a Parquet file, loads it, and reads two rows.
 import assert from "node:assert/strict";
 import { type Need, needsAll, needsPlatform, needsUnix, pythonWith } from "../../support/needs.ts";
 import { codeBlock, NPX, runProgram, Terminals } from "../../support/servers/terminals.ts";
@@ -11,7 +11,7 @@ const NEEDS: Need = needsAll(
   needsPlatform(PYTHON !== null, "the Python modules pandas, pyarrow and redis (see .ci/run)"),
 );
 
-Deno.test("the README's table has the printed matrix", NEEDS, async () => {
+Deno.test("the README's table has the printed rows", NEEDS, async () => {
   await using terminals = new Terminals();
   const [install, write, load] = codeBlock("README.md", "sh").split("\n");
   assert.equal(install, `pip install ${MODULES.join(" ")}`);

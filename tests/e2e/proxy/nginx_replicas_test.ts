@@ -1,5 +1,5 @@
 // suite: long
-// The guide's nginx configuration, between the proxy and two replicas of a simulated model.
+// deploy/nginx.models.conf, between the proxy and two replicas of a simulated model.
 import assert from "node:assert/strict";
 import { readPage } from "../../support/manual.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
@@ -9,9 +9,9 @@ import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { freePort, startServer } from "../../support/servers/server.ts";
 import { startNginx } from "../../support/servers/nginx.ts";
 
-/** Returns the guide's configuration, in which `ports` replace 8000, 8001 and 8002. */
+/** Returns the configuration, in which `ports` replace 8000, 8001 and 8002. */
 function recipeWith(ports: readonly unknown[]): string {
-  return /^```nginx\n([^]*?)^```$/m.exec(readPage("docs/proxy.md"))![1]
+  return readPage("deploy/nginx.models.conf")
     .replace(/:800(\d)/g, (_, number) => `:${ports[number]}`);
 }
 

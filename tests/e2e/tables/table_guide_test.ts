@@ -1,5 +1,5 @@
 // suite: long
-// The snippets of docs/tables.md, run in their order.
+// The snippets of docs/features.md, run in their order.
 import assert from "node:assert/strict";
 import { readPage } from "../../support/manual.ts";
 import { needs, needsAll, needsFound, pythonWith } from "../../support/needs.ts";
@@ -10,10 +10,10 @@ import { startServer } from "../../support/servers/server.ts";
 const PYTHON = pythonWith("pyarrow", "pandas", "redis");
 const NEEDS = needsAll(needsFound(PYTHON !== null, "python3 module pyarrow"), needs("redis-cli"));
 
-Deno.test("the table guide's snippets print what it says", NEEDS, async () => {
+Deno.test("the feature guide's snippets print what it says", NEEDS, async () => {
   using folder = new DataDirectory();
   await using server = await startServer();
-  const page = readPage("docs/tables.md");
+  const page = readPage("docs/features.md");
   const programs = {
     "mayfly": mayflyCommand(),
     "redis-cli": ["redis-cli", "-e", "-p", `${server.port}`],
@@ -21,7 +21,7 @@ Deno.test("the table guide's snippets print what it says", NEEDS, async () => {
   const steps = [...page.matchAll(/^```(python|sh)\n([^]*?)^```$/gm)].flatMap(([, kind, code]) => {
     if (kind === "python") return code.replace("6379", `${server.port}`);
     return code.trim().split("\n").map((line) => {
-      const [name, ...words] = line.replace(/ +#.*/, "").split(" ");
+      const [name, ...words] = line.replace(/ +#.*|'/g, "").split(" ");
       const command = JSON.stringify([...programs[name as keyof typeof programs], ...words]);
       return `subprocess.run(${command}, check=True, stdout=sys.stderr)`;
     });

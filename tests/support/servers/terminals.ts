@@ -1,5 +1,5 @@
-// The terminals of a reader who follows the README or the tutorial. Only the ports, the paths of data
-// and the npx prefix are replaced.
+// The terminals of a reader who follows the README. Only the ports, the paths of data and the npx
+// prefix are replaced.
 import assert from "node:assert/strict";
 import { type Example, outputPattern, readPage } from "../manual.ts";
 import { freePort } from "./free_port.ts";
@@ -13,8 +13,6 @@ export class Terminals implements AsyncDisposable {
   readonly #ports = Object.fromEntries(
     [6379, 7171, 7272, 8000].map((port) => [port, String(freePort())]),
   );
-  /** The variables and functions that earlier commands have defined. */
-  #definitions = "";
 
   localize(text: string): string {
     return text.replace(/\b\d{4}\b/g, (port) => this.#ports[port] ?? port)
@@ -26,7 +24,7 @@ export class Terminals implements AsyncDisposable {
   async type({ command, output }: Example, env: Record<string, string> = {}): Promise<void> {
     const line = this.localize(command);
     const expected = outputPattern(this.localize(output));
-    const process = new ShellProcess(this.#definitions + line, {
+    const process = new ShellProcess(line, {
       MAYFLY_PORT: this.#ports[6379],
       MAYFLY_HTTP_PORT: this.#ports[7171],
       MAYFLY_PROXY_PORT: this.#ports[7272],
@@ -39,7 +37,6 @@ export class Terminals implements AsyncDisposable {
     }
     assert.equal(await process.exit, 0, `${command}\n${process.output}`);
     assert.match(process.output.trimEnd(), new RegExp(`^${expected.join("\n")}$`));
-    if (/^\w+(=|\(\))/.test(line)) this.#definitions += `${line}\n`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -52,14 +49,15 @@ export function codeBlock(page: string, language: string, index: number = 0): st
   return readPage(page).split(`\`\`\`${language}\n`)[index + 1].split("\n```")[0];
 }
 
-/** Runs a Python program of the README, whose last comment has its lines of output. */
+/** Runs a Python program of the README, whose last comment has its lines of output by default. */
 export async function runProgram(
   terminals: Terminals,
   python: string,
   index: number,
+  expected?: string,
 ): Promise<void> {
   const program = codeBlock("README.md", "python", index);
-  const output = program.split("  # ").at(-1)!.replaceAll(", then ", "\n");
+  const output = expected ?? program.split("  # ").at(-1)!.replaceAll(", then ", "\n");
   await terminals.type(
     { command: '"$PYTHON" -c "$PROGRAM"', output },
     { PYTHON: python, PROGRAM: terminals.localize(program) },

@@ -29,7 +29,7 @@ Deno.test("unknownVariableWarnings() accepts the variables of flags, launchers a
   const pages = [
     "docs/running.md",
     "docs/migrating.md",
-    "docs/internals/development.md",
+    ".github/CONTRIBUTING.md",
     "tools/build/self_extractor.sh",
     "tools/gate/run_tests.ts",
     "tools/gate/test_variants.ts",

@@ -25,14 +25,15 @@ Deno.test("the page on configuration names every flag, and all that CONFIG SET c
   const page = readPage("docs/reference/configuration.md");
   for (const name of FLAG_NAMES) {
     if (name === "requirepass") continue; // it cannot stand on the command line
-    assert.match(page, new RegExp(`^\\| \`--${name} `, "m"), name);
+    assert.match(page, new RegExp(`^\\| (\\*\\*)?\`--${name} `, "m"), name);
   }
   const parsed = parseConfig([], {}, { coreCount: 2, memoryBytes: 2 ** 30 });
   assert.ok("ok" in parsed);
   const settings = new Settings(createSettingsMemory(parsed.ok));
   const log = { fsync: 0, intervalMs: 100, compactBytesMin: 0, compactPercent: 0 };
   for (const { name, set } of listParameters(settings, parsed.ok, 2 ** 30, log)) {
-    if (set !== undefined) assert.ok(page.includes(`\`${name}\``), name);
+    if (set === undefined) continue;
+    assert.ok(page.includes(`\`${name}\``) || page.includes(`**\`--${name} `), name);
   }
 });
 
@@ -95,7 +96,8 @@ Deno.test("the profiling example in the guide for contributors runs", async () =
 });
 
 Deno.test("every link and image in the manual points to an existing file and heading", () => {
-  for (const page of [...PAGES, ".github/CONTRIBUTING.md", "src/README.md"]) {
+  const methods = ["bench", "bench/peers", "bench/savings"].map((folder) => `${folder}/README.md`);
+  for (const page of [...PAGES, ...methods, ".github/CONTRIBUTING.md", "src/README.md"]) {
     for (const target of localTargets(readPage(page))) {
       const [file, anchor] = target.split("#");
       const path = file === "" ? page : normalize(`${dirname(page)}/${file}`);
