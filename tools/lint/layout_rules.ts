@@ -114,6 +114,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   dashboard: ["commands", "telemetry", "store", "process", "config", "bytes"],
   server: [
     "dashboard",
+    "tables",
     "engine",
     "commands",
     "pubsub",

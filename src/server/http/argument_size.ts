@@ -1,6 +1,8 @@
 // Applies `--max-value-bytes` to arguments that arrive as JSON, as the RESP parser does to bulk
 // strings.
 import type { Argument, Command } from "../command_runner.ts";
+import { problem } from "./problem.ts";
+import type { RequestContext } from "./request_context.ts";
 
 const encoder = new TextEncoder();
 
@@ -19,4 +21,10 @@ export function sizeError(commands: readonly Command[], bytesMax: number): strin
   return commands.some((command) => command.some((argument) => exceedsBytes(argument, bytesMax)))
     ? `an argument is too long: at most ${bytesMax} bytes (--max-value-bytes, proto-max-bulk-len)`
     : null;
+}
+
+/** Like `sizeError()`, as the response to a request. */
+export function sizeRefusal(c: RequestContext, commands: readonly Command[]): Response | null {
+  const error = sizeError(commands, c.tools.services.settings.valueBytesMax);
+  return error === null ? null : problem("body-too-large", error);
 }

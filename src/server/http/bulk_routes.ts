@@ -5,13 +5,13 @@ import { BARE_FRAME, type JsonFrame, RESULT_FRAME } from "../../protocol/json_wr
 import { ErrorValue } from "../../protocol/value_writer.ts";
 import type { Header } from "../../runtime/response_parts.ts";
 import type { Command } from "../command_runner.ts";
-import { sizeError } from "./argument_size.ts";
+import { sizeRefusal } from "./argument_size.ts";
 import { commandsOf } from "./json/command_body.ts";
 import { takeJsonText } from "./json/json_body.ts";
 import { JSON_INIT, jsonReply, REPLIES_TOO_LARGE, VALUES_FRAME } from "./json/json_reply.ts";
 import { reserveParsing } from "./json/json_request.ts";
 import { argumentOf, EntriesBody, type Entry, KeysBody } from "./json/json_schemas.ts";
-import { firstIssue } from "./json/json_validation.ts";
+import { validatedBody } from "./json/validated_body.ts";
 import { queryDecode, queryParameter } from "./percent_decoding.ts";
 import { commandProblem, problem } from "./problem.ts";
 import { andThen, type Answer, type RequestContext } from "./request_context.ts";
@@ -22,21 +22,21 @@ const COUNT_DEFAULT = "100";
 
 /** POST /v1/mget */
 export async function mget(c: RequestContext, text: string): Promise<Response> {
-  const body = await parse(c, text, KeysBody);
+  const body = await validatedBody(c, text, KeysBody);
   if (body instanceof Response) return body;
   return reply(c, [["MGET", ...body.keys.map(argumentOf)]], VALUES_FRAME);
 }
 
 /** POST /v1/delete */
 export async function deleteKeys(c: RequestContext, text: string): Promise<Response> {
-  const body = await parse(c, text, KeysBody);
+  const body = await validatedBody(c, text, KeysBody);
   if (body instanceof Response) return body;
   return reply(c, [["DEL", ...body.keys.map(argumentOf)]], DELETED_FRAME);
 }
 
 /** POST /v1/mset. Entries with TTLs need a transaction to be atomic. */
 export async function mset(c: RequestContext, text: string): Promise<Response> {
-  const body = await parse(c, text, EntriesBody);
+  const body = await validatedBody(c, text, EntriesBody);
   if (body instanceof Response) return body;
   const { entries } = body, { cluster, config } = c.tools.services;
   const hasTtl = entries.some(({ ttl, pttl }) => ttl !== undefined || pttl !== undefined);
@@ -93,11 +93,6 @@ export async function scan({ url, session, tools }: RequestContext): Promise<Res
   return new Response(JSON.stringify({ cursor: next, keys }), { headers });
 }
 
-function sizeRefusal(c: RequestContext, commands: readonly Command[]): Response | null {
-  const error = sizeError(commands, c.tools.services.settings.valueBytesMax);
-  return error === null ? null : problem("body-too-large", error);
-}
-
 function reply(
   c: RequestContext,
   commands: readonly Command[],
@@ -110,29 +105,6 @@ function reply(
     if (isList) writer.raw("[");
     return andThen(runner.run(c.session, commands, writer), () => jsonReply(c, writer, isList));
   });
-}
-
-/**
- * Returns the validated body, or the refusal. Other clients are served while a long list is
- * validated.
- */
-async function parse<Schema extends z.ZodObject>(
-  c: RequestContext,
-  text: string,
-  schema: Schema,
-): Promise<z.infer<Schema> | Response> {
-  const refusal = reserveParsing(c, text);
-  if (refusal !== null) return refusal;
-  let value: z.infer<Schema>;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    return problem("bad-request", `the body is not valid JSON: ${(error as Error).message}`);
-  }
-  for (const steps = firstIssue(schema, value);; await c.tools.services.yieldToClients()) {
-    const { done, value: issue } = steps.next();
-    if (done) return issue === null ? value : problem("bad-request", issue);
-  }
 }
 
 function setCommand({ key, value, ttl, pttl }: z.infer<typeof Entry>): Command {

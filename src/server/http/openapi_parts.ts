@@ -2,12 +2,12 @@
 // document.
 import { z } from "@hono/zod-openapi";
 import * as schemas from "./json/json_schemas.ts";
+import * as tables from "./tables/table_schemas.ts";
 
 export { schemas, z };
 
-const ANY_BYTES = {
-  "application/octet-stream": { schema: z.string().openapi({ format: "binary" }) },
-};
+const BINARY = { schema: z.string().openapi({ format: "binary" }) };
+const ANY_BYTES = { "application/octet-stream": BINARY };
 
 export const json = (schema: z.ZodType, description: string) => ({
   description,
@@ -138,5 +138,42 @@ export const DELETE_KEY = {
     404: failure("no such key"),
     409: failure("a condition was given, and the key does not hold a string"),
     412: failure("the precondition failed"),
+  },
+};
+
+export const READ_ROWS = {
+  tags: ["tables"],
+  summary: "Get rows of one version of a table by their IDs, as JSON or, by Accept, as Arrow",
+  request: { ...body(tables.RowsBody), params: tables.NameParameter },
+  responses: {
+    200: {
+      description: "the rows; Arrow has the column _status, and mayfly.version in its metadata",
+      content: { "application/json": { schema: tables.RowsResult }, [tables.ARROW_TYPE]: BINARY },
+    },
+    400: failure("the request is invalid, a column is unknown, or an ID does not fit the key"),
+    404: failure("the table or the version does not exist"),
+    500: failure("the table is damaged, or an internal error"),
+    507: failure("the reply is too large"),
+  },
+};
+
+export const GET_TABLE = {
+  tags: ["tables"],
+  summary: "Get a table's versions and columns, and check its pages",
+  request: { params: tables.NameParameter, query: DATABASE },
+  responses: {
+    200: json(tables.TableStatus, "the table's status"),
+    404: failure("the table does not exist"),
+    500: failure("the table's manifest is damaged, or an internal error"),
+  },
+};
+
+export const LIST_TABLES = {
+  tags: ["tables"],
+  summary: "Get the status of all tables",
+  request: { query: DATABASE },
+  responses: {
+    200: json(tables.TablesResult, "for each table, its status or the reason why it is unreadable"),
+    507: failure("the reply is too large"),
   },
 };

@@ -10,12 +10,14 @@ import { unsupported } from "./simple_routes.ts";
 const HOT_ROUTES = ROUTES.filter(({ isHot }) => isHot);
 /**
  * The routes whose path is matched inside the URL, without taking a substring. A path parameter is
- * the rest of the path after `prefix`, and the handler reads it undecoded.
+ * the path between `prefix` and `suffix`, and the handler reads it undecoded.
  */
 const MATCHED_IN_PLACE = [
-  ...new Set(ROUTES.filter((it) => it.isHot || it.path.endsWith("}")).map((it) => it.path)),
-]
-  .map((path) => ({ path, prefix: path.includes("{") ? path.slice(0, path.indexOf("{")) : path }));
+  ...new Set(ROUTES.filter((it) => it.isHot || it.path.includes("{")).map((it) => it.path)),
+].map((path) => {
+  const [prefix, suffix = ""] = path.split(/\{\w+\}/);
+  return { path, prefix, suffix };
+});
 const QUESTION_MARK = 63;
 const BY_PATH = Map.groupBy(ROUTES, ({ path }) => path);
 /** The clients of these routes expect 404 instead of 405. */
@@ -25,9 +27,10 @@ const WITHOUT_405: ReadonlySet<string> = new Set(["/put", "/get", "/"]);
 export function routePath(url: string, pathStart: number): string {
   // Matching in place avoids a substring, and gives a constant that compares by identity.
   for (let i = 0; i < MATCHED_IN_PLACE.length; i++) {
-    const { path, prefix } = MATCHED_IN_PLACE[i], end = pathStart + prefix.length;
+    const { path, prefix, suffix } = MATCHED_IN_PLACE[i], end = pathStart + prefix.length;
     const canEnd = prefix !== path || end === url.length || url.charCodeAt(end) === QUESTION_MARK;
-    if (canEnd && url.startsWith(prefix, pathStart)) return path;
+    if (!canEnd || !url.startsWith(prefix, pathStart)) continue;
+    if (suffix === "" || pathOf(url, end).endsWith(suffix)) return path;
   }
   return pathOf(url, pathStart);
 }

@@ -24,7 +24,7 @@ import { lateImport } from "../../runtime/late_import.ts";
 
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** The path may end with a parameter in braces, which matches the rest of the request's path. */
+  /** The path may have one parameter in braces, which also matches slashes. The first match counts. */
   readonly path: string;
   /** Whether the route needs no credentials. */
   readonly isOpen?: boolean;
@@ -40,6 +40,7 @@ export interface Route {
 }
 
 const bulk = lateImport("the JSON routes", () => import("./bulk_routes.ts"));
+const tables = lateImport("the table routes", () => import("./tables/table_routes.ts"));
 const dashboard = lateImport("the dashboard", () => import("./dashboard_route.ts"));
 const documents = lateImport(
   "the API documents",
@@ -190,6 +191,25 @@ export const ROUTES: readonly Route[] = [
         507: d.failure("out of memory, or the reply is too large"),
       },
     }),
+  },
+  {
+    method: "POST",
+    path: "/v1/tables/{name}/rows",
+    handle: (c) =>
+      applyQuery(c) ?? withJsonText(c, async (text) => (await tables()).readRows(c, text)),
+    describe: (d) => d.READ_ROWS,
+  },
+  {
+    method: "GET",
+    path: "/v1/tables/{name}",
+    handle: async (c) => applyQuery(c) ?? (await tables()).describeTable(c),
+    describe: (d) => d.GET_TABLE,
+  },
+  {
+    method: "GET",
+    path: "/v1/tables",
+    handle: async (c) => applyQuery(c) ?? (await tables()).listTables(c),
+    describe: (d) => d.LIST_TABLES,
   },
   {
     method: "GET",

@@ -16,8 +16,9 @@ const INTEGER = /^-?\d+$/;
 const DIGITS_EXACT_MAX = 15;
 
 /**
- * Parses a command, a list of commands, or an object with a command and an ID. A number that
- * JavaScript would write differently becomes a string in a command, and a `WrittenNumber` as an ID.
+ * Parses a command, a list of commands, an object with a command and an ID, or one with a table's
+ * `ids`. A number that JavaScript would write differently becomes a string in a list, and a
+ * `WrittenNumber` as a command's ID.
  * Integers such as 60.0 or 1e3 stay numbers.
  */
 export function parseExact(text: string): unknown {
@@ -41,10 +42,10 @@ function mayHaveRounded(value: unknown, text: string): boolean {
     return !Number.isSafeInteger(word) || Object.is(word, -0);
   };
   const isList = Array.isArray(value);
-  const { id, command } = (isList || value === null ? {} : value) as Record<string, unknown>;
-  const words = isList ? value : Array.isArray(command) ? command : [];
+  const { id, command, ids } = (isList || value === null ? {} : value) as Record<string, unknown>;
+  const words = [value, command, ids].find(Array.isArray) ?? [];
   return isInexact(id) ||
-    words.some((word) => Array.isArray(word) ? word.some(isInexact) : isInexact(word)) ||
+    words.some((word: unknown) => Array.isArray(word) ? word.some(isInexact) : isInexact(word)) ||
     hasNumber && MAY_LOSE_PRECISION.test(text);
 }
 

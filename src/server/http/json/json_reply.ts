@@ -13,16 +13,19 @@ export const REPLIES_TOO_LARGE = "the replies are longer than --client-output-by
 /** Wraps the reply of MGET. */
 export const VALUES_FRAME: JsonFrame = { result: '{"values":', error: "", end: "}" };
 
+/** Like `jsonResponse()`, but also returns the writer to its pool. */
+export function jsonReply(c: RequestContext, writer: JsonWriter, isList: boolean): Response {
+  const response = jsonResponse(c, writer, isList);
+  c.tools.writers.releaseJson(writer);
+  return response;
+}
+
 /**
- * Builds the response from the writer's replies, ends the request's session, and returns the writer
- * to its pool. A single command's error becomes an RFC 9457 problem response.
+ * Builds the response from the writer's replies, and ends the request's session. A single command's
+ * error becomes an RFC 9457 problem response.
  */
-export function jsonReply(
-  c: RequestContext,
-  writer: JsonWriter,
-  isList: boolean,
-): Response {
-  const { session, tools: { runner, writers, downloads } } = c;
+export function jsonResponse(c: RequestContext, writer: JsonWriter, isList: boolean): Response {
+  const { session, tools: { runner, downloads } } = c;
   runner.forget(session);
   let response: Response;
   if (session.isKilled) response = problem("reply-too-large", REPLIES_TOO_LARGE);
@@ -41,6 +44,5 @@ export function jsonReply(
       response.headers.set("content-length", String(lengthBytes));
     }
   }
-  writers.releaseJson(writer);
   return response;
 }

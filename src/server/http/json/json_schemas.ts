@@ -1,11 +1,14 @@
 // The schemas of the JSON requests and responses, with their descriptions for the OpenAPI document.
 import { z } from "@hono/zod-openapi";
 
-const text = z.string().refine((value) => value.isWellFormed(), "is not valid Unicode");
+export const UnicodeText = z.string().refine(
+  (value) => value.isWellFormed(),
+  "is not valid Unicode",
+);
 
 /** Bytes: a string as UTF-8, or any bytes as base64. */
 export const Bytes = z.union([
-  text,
+  UnicodeText,
   z.object({ base64: z.base64() }).strict(),
 ], "must be a valid Unicode string, or an object with base64").openapi("Bytes", {
   description: "A string is encoded as UTF-8. Use an object with base64 for binary data.",
@@ -84,7 +87,7 @@ export const Problem = z.object({
   },
 });
 
-const Reply = z.any().openapi("Reply", {
+export const Reply = z.any().openapi("Reply", {
   description:
     "A string; an object with base64 where the bytes are not UTF-8; a number, or its digits as a string beyond " +
     "2^53; null; or an array or object of such. A nested error is an object with only the member error. A member " +
