@@ -7,7 +7,9 @@ import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
 import { Connection, type Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { NewFile } from "../transfer/new_file.ts";
+import { TableInventory } from "../transfer/table_inventory.ts";
 import { openEmpty } from "../wal/directory.ts";
+import { GroupTables } from "./group_tables.ts";
 import { Topology } from "./topology.ts";
 
 /** Saves every shard group under `path`. On failure, removes the directories it created. */
@@ -16,6 +18,7 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
   const before = await slotStatesOf(topology), directories: string[] = [], lines: string[] = [];
   Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
   if (Deno.readDirSync(path).some(() => true)) throw new Error(`${path} is not empty`);
+  const tables = new TableInventory();
   let savedBytes = 0;
   const onBytes = (bytes: number) =>
     output.progress?.(`${formatMemorySize(savedBytes += bytes)} saved`);
@@ -25,7 +28,7 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
       const directory = `${path}/group-${group}`;
       Deno.mkdirSync(directory, { mode: 0o700 });
       directories.push(directory);
-      return saveGroup(topology.primaryOf(group), directory, onBytes);
+      return saveGroup(topology.primaryOf(group), directory, onBytes, tables);
     }));
     for (const [i, result] of results.entries()) {
       if (result.status === "rejected") throw result.reason;
@@ -34,6 +37,7 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
     if (await slotStatesOf(topology) !== before) {
       throw new Error("slots have moved during the backup");
     }
+    if (groups.length > 1) tables.requireWhole();
   } catch (error) {
     for (const directory of directories) Deno.removeSync(directory, { recursive: true });
     throw error;
@@ -57,17 +61,19 @@ async function slotStatesOf(topology: Topology): Promise<string> {
   return JSON.stringify(states.map((each) => each.filter(({ state }) => state === "owned")));
 }
 
-/** Saves one shard group's data in `path`, and returns its size in bytes. */
+/** Saves one shard group's data in `path`, notes its keys in `tables`, and returns its size in bytes. */
 async function saveGroup(
   primary: Endpoint,
   path: string,
   onBytes: (bytes: number) => void,
+  tables: TableInventory,
 ): Promise<number> {
   using connection = new Connection(primary), directory = openEmpty(path);
   await connection.open();
   const id = await connection.ask(["CLUSTER", "BACKUP"]) as string, { replies } = connection;
   const serverId = crypto.getRandomValues(new Uint8Array(16)), decoder = new CopyDecoder();
   const writer = new DirectoryWriter({ disk: directory.disk, serverId });
+  const ownTables = new GroupTables();
   let manifest: Uint8Array | null = null, bytes = 0;
   try {
     // Write a WAL: effects must be applied in order, and a snapshot is loaded in parallel.
@@ -78,7 +84,10 @@ async function saveGroup(
       const piece = replies.bytes.slice(replies.start, replies.end);
       for (const { type, payload } of decoder.add(piece)) {
         if (type === COPY_HEADER) manifest = payload;
-        else writer.record(payload);
+        else {
+          ownTables.apply(payload);
+          writer.record(payload);
+        }
       }
       bytes += piece.length;
       onBytes(piece.length);
@@ -89,6 +98,7 @@ async function saveGroup(
     writer.abandon();
     throw error;
   }
+  ownTables.addTo(tables);
   using file = new NewFile(`${path}/${BACKUP_MANIFEST}`);
   file.write(manifest);
   file.keep();

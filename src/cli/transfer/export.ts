@@ -13,12 +13,14 @@ import {
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { endpointOf } from "../client/client_options.ts";
 import { READ_STRAY_KEYS, strayKeyFilter } from "../cluster/stray_keys.ts";
+import { keyMatcher } from "./file_source.ts";
 import { EXPORTED_PARTS, type LargeKey } from "./import_source.ts";
 import { LiveSource } from "./live_source.ts";
 import { NewFile } from "./new_file.ts";
 import { ProgressLine } from "./progress_line.ts";
 import type { KeyConsumer, SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
+import { stringIn, TableInventory } from "./table_inventory.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
 
@@ -63,7 +65,8 @@ export function exportCommand(output: ToolOutput): Command {
       const { db = null, match = null, skip = [], strayKeys, format } = options;
       const endpoint = endpointOf(options);
       const node = strayKeys ? { ...endpoint, setup: READ_STRAY_KEYS } : endpoint;
-      const servers = await (strayKeys || options.nodeOnly ? singleNode : findSourceNodes)(node);
+      const isOneNode = strayKeys ?? options.nodeOnly ?? false;
+      const servers = await (isOneNode ? singleNode : findSourceNodes)(node);
       const strays = strayKeys &&
         {
           filter: await strayKeyFilter(endpoint),
@@ -73,7 +76,7 @@ export function exportCommand(output: ToolOutput): Command {
       source.onIndex = (name) =>
         output.warn(`the search index ${JSON.stringify(name)} ${NO_INDEX}`);
       try {
-        output.print(await exportTo(path, await source.open(), format, output));
+        output.print(await exportTo(path, await source.open(), format, output, isOneNode));
       } finally {
         source.close();
       }
@@ -82,14 +85,16 @@ export function exportCommand(output: ToolOutput): Command {
     });
 }
 
-/** Writes the file and returns the summary to print. */
+/** Writes the file and returns the summary to print. Only one node's may have parts of tables. */
 export async function exportTo(
   path: string,
   source: LiveSource,
   format: FileFormat,
   output: ToolOutput,
+  isOneNode: boolean = false,
 ): Promise<string> {
   const { skipped } = source;
+  const tables = new TableInventory();
   let count = 0;
   let ambiguousKey: string | undefined;
   using line = new ProgressLine(output.progress);
@@ -106,6 +111,7 @@ export async function exportTo(
     const payload = payloadFor(format, dumped, listenerFor(key, database));
     if (payload === null) return skipped.add(unsupported, decoder.decode(key), database);
     writer.entry(database, key, payload, expiresAtMs);
+    tables.add(database, key, () => stringIn(dumped));
     if (++count % KEYS_PER_REPORT === 0) line.report(count);
   };
   const takeLarge = async (
@@ -142,6 +148,10 @@ export async function exportTo(
     output.warn(`${key} has an element of a length at which ${ABORTS[format]}`);
   }
   await source.verify();
+  // One point in time has each table as it is, and a damaged one must not prevent the export.
+  if (!isOneNode && (source.sources.length > 1 || source.hasScanned)) {
+    tables.requireWhole(keyMatcher(source.options.match));
+  }
   // A file of one point in time is a complete backup, whatever was evicted before or after.
   if (source.loss !== null && source.hasScanned) output.warn(source.loss.message);
   const { codes, indexes = [] } = await source.definitions();

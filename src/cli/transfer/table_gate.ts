@@ -1,0 +1,97 @@
+// Keeps an import from leaving a part of a table in service. It holds the manifests back until all
+// other keys are stored, and then stores those of the whole tables.
+import { isTableKey } from "../../config/table_prefix.ts";
+import { TABLES_LEVEL } from "../../process/format_levels.ts";
+import { askOnce, type Endpoint } from "../client/connection.ts";
+import { CommandBatch } from "./command_batch.ts";
+import type { KeyChoice } from "./file_source.ts";
+import { addCommand } from "./import_commands.ts";
+import type { LargeKey, StoreBatch } from "./import_source.ts";
+import { textOf } from "./log_reader.ts";
+import type { SkippedKeys } from "./skipped_keys.ts";
+import { manifestNameOf, stringIn, TableInventory, tableNameOf } from "./table_inventory.ts";
+
+const LOW_LEVEL = `tables need format level ${TABLES_LEVEL}: upgrade every node of the target, ` +
+  `and run mayfly cluster set-format ${TABLES_LEVEL}`;
+const ADVICE = "so it is not served (import it again, or free its pages with mayfly table drop)";
+
+interface HeldManifest {
+  readonly database: number;
+  readonly name: string;
+  /** The command that stores it. */
+  readonly words: readonly Uint8Array[];
+}
+
+export class TableGate {
+  readonly #primaries: readonly Endpoint[];
+  readonly #skipped: SkippedKeys;
+  readonly #inventory = new TableInventory();
+  readonly #held: HeldManifest[] = [];
+  /** The names of the tables of which the target has rejected a key. */
+  readonly #rejected = new Set<string>();
+  #allowsTables: Promise<boolean> | undefined;
+
+  /** `primaries` are those of the target's cluster, and none for a single server. */
+  constructor(primaries: readonly Endpoint[], skipped: SkippedKeys) {
+    this.#primaries = primaries;
+    this.#skipped = skipped;
+    skipped.onKey = (key: string): void => {
+      const name = tableNameOf(key);
+      if (name !== null) this.#rejected.add(name);
+    };
+  }
+
+  /** Returns the part of a batch that may be stored now. */
+  async filter(batch: CommandBatch | LargeKey, database: number): Promise<CommandBatch | LargeKey> {
+    if (!(batch instanceof CommandBatch)) return batch;
+    const keys = Array.from({ length: batch.count }, (_, entry) => batch.keyOf(entry));
+    if (!keys.some((key) => isTableKey(key, 0, key.length))) return batch;
+    this.#allowsTables ??= allowTables(this.#primaries);
+    const allowsTables = await this.#allowsTables;
+    const rest = new CommandBatch();
+    for (const [entry, key] of keys.entries()) {
+      if (!allowsTables && isTableKey(key, 0, key.length)) {
+        this.#skipped.add(LOW_LEVEL, batch.keyTextOf(entry), database);
+        continue;
+      }
+      this.#inventory.add(database, key, () => valueOf(batch.commands(entry)[0]));
+      const name = manifestNameOf(key);
+      if (name === null) rest.copyEntry(batch, entry);
+      else {
+        const [words] = batch.commands(entry);
+        this.#held.push({ database, name, words: words.map((word) => word.slice()) });
+      }
+    }
+    return rest;
+  }
+
+  /** Stores the manifests of the whole tables, and reports the other tables. */
+  async finish(store: StoreBatch, isSelected: KeyChoice["matches"]): Promise<void> {
+    const partial = this.#inventory.partialTables(isSelected);
+    const rejected = new Set(this.#rejected);
+    for (const { database, name, flaw } of partial) {
+      this.#skipped.add(`the copy of the table ${flaw}, ${ADVICE}`, name, database);
+    }
+    const batch = new CommandBatch();
+    for (const { database, name, words } of this.#held) {
+      if (partial.some((table) => table.database === database && table.name === name)) continue;
+      batch.clear();
+      if (!rejected.has(name)) await store(addCommand(batch, words), database);
+      else this.#skipped.add(`keys of the table were skipped, ${ADVICE}`, name, database);
+    }
+  }
+}
+
+/** A server that does not report a level takes tables as any strings. */
+async function allowTables(primaries: readonly Endpoint[]): Promise<boolean> {
+  for (const primary of primaries) {
+    const info = await askOnce(primary, ["INFO", "replication"]).catch(() => "");
+    if (Number(/^cluster_format_level:(\d+)/m.exec(`${info}`)?.[1]) < TABLES_LEVEL) return false;
+  }
+  return true;
+}
+
+/** Returns the string that a SET or a RESTORE stores, or null. */
+function valueOf([command, _key, value, payload]: readonly Uint8Array[]): Uint8Array | null {
+  return textOf(command) === "SET" ? value : stringIn(payload);
+}

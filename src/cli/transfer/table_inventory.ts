@@ -1,0 +1,172 @@
+// Notes which keys of tables a copy has, and finds the tables that it has only a part of.
+//
+// A table's pages are spread over the shard groups, which are copied at different times. A version's
+// keys exist before a manifest names it, and are deleted only afterwards, so a copy that has all the
+// keys that its manifest names has a whole table. A page without its schema could never be freed.
+import { grown } from "../../bytes/grown_array.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { isTableKey, TABLE_PREFIX } from "../../config/table_prefix.ts";
+import { readPayload } from "../../rdb/payload.ts";
+import { type Manifest, PAGES_MAX, parseManifest } from "../../tables/manifest.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { pagePrefix, schemaKey, VERSION_ID_LENGTH } from "../../tables/table_keys.ts";
+
+/** Captures the name, the version's ID unless it is a manifest, and the number of a page. */
+const TABLE_KEY = new RegExp(
+  `^${TABLE_PREFIX}([\\w.-]+):(?:\\{\\1\\}|([\\da-f]{${VERSION_ID_LENGTH}}):(?:\\{\\1\\}|(0|[1-9]\\d*)))$`,
+);
+const UNPACKED_BYTES_MAX = 2 ** 20;
+const encoder = new TextEncoder();
+
+/** Selects the keys that the copy is meant to have. Null selects all. */
+type KeyTest = ((key: Uint8Array) => boolean) | null;
+
+interface VersionKeys {
+  hasSchema: boolean;
+  /** A byte for each page, which is 1 if the copy has it. */
+  pages: Uint8Array;
+}
+
+interface TableKeys {
+  readonly database: number;
+  readonly name: string;
+  /** Null also if it cannot be read. It is then copied as any string is. */
+  manifest: Manifest | null;
+  /** By ID. */
+  readonly versions: Map<string, VersionKeys>;
+}
+
+export interface PartialTable {
+  readonly database: number;
+  readonly name: string;
+  /** Completes "the table ...". */
+  readonly flaw: string;
+}
+
+/** Returns the name of the table whose manifest has this key, or null. */
+export function manifestNameOf(key: Uint8Array): string | null {
+  const [, name = null, id] = partsOf(key) ?? [];
+  return id === undefined ? name : null;
+}
+
+/** Returns the name of the table that a key belongs to, or null. */
+export function tableNameOf(key: string): string | null {
+  return TABLE_KEY.exec(key)?.[1] ?? null;
+}
+
+/** Returns the short string in a DUMP payload, or null. */
+export function stringIn(payload: Uint8Array): Uint8Array | null {
+  const value = readPayload(payload, UNPACKED_BYTES_MAX);
+  return value instanceof Uint8Array ? value : null;
+}
+
+export class TableInventory {
+  readonly #tables = new Map<string, TableKeys>();
+
+  /** Takes any key. Only for a manifest does it call `read`, which returns null for another type. */
+  add(database: number, key: Uint8Array, read: () => Uint8Array | null): void {
+    this.#change(database, key, read);
+  }
+
+  remove(database: number, key: Uint8Array): void {
+    this.#change(database, key, null);
+  }
+
+  /** Removes the keys of a database, or of all for a negative number. */
+  flush(database: number): void {
+    for (const [label, table] of this.#tables) {
+      if (database < 0 || table.database === database) this.#tables.delete(label);
+    }
+  }
+
+  /** Adds the keys of another shard group. `numberOf` translates its databases. */
+  merge(other: TableInventory, numberOf: (database: number) => number): void {
+    for (const { database, name, manifest, versions } of other.#tables.values()) {
+      const table = this.#tableOf(numberOf(database), name);
+      table.manifest ??= manifest;
+      for (const [id, { hasSchema, pages }] of versions) {
+        const version = versionOf(table, id);
+        version.hasSchema ||= hasSchema;
+        for (const [page, isPresent] of pages.entries()) if (isPresent) setPage(version, page, 1);
+      }
+    }
+  }
+
+  partialTables(isSelected: KeyTest = null): PartialTable[] {
+    const isWanted = (key: string): boolean => isSelected?.(encoder.encode(key)) ?? true;
+    return [...this.#tables.values()].flatMap((table) => {
+      const flaw = flawOf(table, isWanted);
+      return flaw === null ? [] : [{ database: table.database, name: table.name, flaw }];
+    });
+  }
+
+  /** Throws unless all tables are whole. */
+  requireWhole(isSelected: KeyTest = null): void {
+    const [partial] = this.partialTables(isSelected);
+    if (partial === undefined) return;
+    const { database, name, flaw } = partial;
+    throw new Error(
+      `the copy of the table '${name}'${
+        database === 0 ? "" : ` in database ${database}`
+      } ${flaw}: ` +
+        "try again when no load or drop is running. If none ran, the table itself is damaged",
+    );
+  }
+
+  #change(database: number, key: Uint8Array, read: (() => Uint8Array | null) | null): void {
+    const [, name, id, page] = partsOf(key) ?? [];
+    if (name === undefined || Number(page) >= PAGES_MAX) return;
+    const table = this.#tableOf(database, name);
+    if (id === undefined) table.manifest = manifestIn(read?.() ?? null, name);
+    else if (page === undefined) versionOf(table, id).hasSchema = read !== null;
+    else setPage(versionOf(table, id), Number(page), read === null ? 0 : 1);
+  }
+
+  #tableOf(database: number, name: string): TableKeys {
+    const create = (): TableKeys => ({ database, name, manifest: null, versions: new Map() });
+    return this.#tables.getOrInsertComputed(`${database} ${name}`, create);
+  }
+}
+
+function partsOf(key: Uint8Array): (string | undefined)[] | null {
+  return isTableKey(key, 0, key.length) ? TABLE_KEY.exec(latin1(key)) : null;
+}
+
+function manifestIn(bytes: Uint8Array | null, name: string): Manifest | null {
+  try {
+    return bytes && parseManifest(bytes, name);
+  } catch (error) {
+    if (!(error instanceof TableError)) throw error;
+    return null;
+  }
+}
+
+function versionOf({ versions }: TableKeys, id: string): VersionKeys {
+  return versions.getOrInsertComputed(id, () => ({ hasSchema: false, pages: new Uint8Array(0) }));
+}
+
+function setPage(version: VersionKeys, page: number, isPresent: 0 | 1): void {
+  if (page >= version.pages.length) version.pages = grown(version.pages, 2 * page + 1);
+  version.pages[page] = isPresent;
+}
+
+function flawOf(table: TableKeys, isWanted: (key: string) => boolean): string | null {
+  const { name, manifest, versions } = table;
+  const lacksSchema = (id: string): boolean =>
+    !versionOf(table, id).hasSchema && isWanted(schemaKey(name, id));
+  for (const { id, number, pageCount } of manifest?.versions ?? []) {
+    if (lacksSchema(id)) return `lacks the schema of version ${number}`;
+    const { pages } = versionOf(table, id);
+    for (let page = 0; page < pageCount; page++) {
+      if (!pages[page] && isWanted(pagePrefix(name, id) + page)) {
+        return `lacks pages of version ${number}`;
+      }
+    }
+  }
+  for (const [id, { pages }] of versions) {
+    if (pages.includes(1) && lacksSchema(id)) {
+      return `has keys ${pagePrefix(name, id)}* of no version`;
+    }
+  }
+  return null;
+}
