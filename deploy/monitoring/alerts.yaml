@@ -114,6 +114,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has rows that HMATRIX or HROWS cannot read. A key is not a hash, or a value is not a number of the requested type."
+      # In a cluster, only the primary of a table's name reports it.
+      - alert: MayflyTableStale
+        expr: mayfly_table_age_seconds > mayfly_table_max_age_seconds
+        labels: { severity: warning }
+        annotations:
+          summary: "The table {{ $labels.table }} on {{ $labels.instance }} is older than its --max-age. Check the job that loads it."
+      - alert: MayflyTableDamaged
+        expr: mayfly_table_damaged == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A part of the table {{ $labels.table }} on {{ $labels.instance }} is missing or damaged. mayfly table status names the version."
+      - alert: MayflyTableLoadAbandoned
+        expr: mayfly_table_load_abandoned == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A load of the table {{ $labels.table }} on {{ $labels.instance }} has stopped. Its pages take memory until the next load or drop."
       - alert: MayflyDiskFailing
         expr: mayfly_log_failed == 1 or mayfly_disk_cache_failed == 1
         for: 1m

@@ -327,3 +327,48 @@ tests:
           - exp_labels: { severity: warning, job: "mayfly", model: "e" }
             exp_annotations:
               summary: "Cached vectors of e differ from new ones. The model has changed, or its replicas are unequal."
+  - interval: 1m
+    input_series:
+      - series: mayfly_table_age_seconds{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 0+60x19 0+60x5
+      - series: mayfly_table_max_age_seconds{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 600x25
+      - series: mayfly_table_age_seconds{job="mayfly",instance="a:7171",db="0",table="without_limit"}
+        values: 9000+60x25
+    alert_rule_test:
+      - { alertname: MayflyTableStale, eval_time: 10m }
+      - alertname: MayflyTableStale
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
+            exp_annotations:
+              summary: "The table users on a:7171 is older than its --max-age. Check the job that loads it."
+      - { alertname: MayflyTableStale, eval_time: 21m }
+  - interval: 1m
+    input_series:
+      - series: mayfly_table_damaged{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 0x10 1x5 stale
+      - series: mayfly_table_damaged{job="mayfly",instance="a:7171",db="0",table="items"}
+        values: 0x25
+    alert_rule_test:
+      - { alertname: MayflyTableDamaged, eval_time: 10m }
+      - alertname: MayflyTableDamaged
+        eval_time: 13m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
+            exp_annotations:
+              summary: "A part of the table users on a:7171 is missing or damaged. mayfly table status names the version."
+      - { alertname: MayflyTableDamaged, eval_time: 18m }
+  - interval: 1m
+    input_series:
+      - series: mayfly_table_load_abandoned{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 0x2 1x2 0x4 1x9 0x5
+    alert_rule_test:
+      - { alertname: MayflyTableLoadAbandoned, eval_time: 5m }
+      - alertname: MayflyTableLoadAbandoned
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
+            exp_annotations:
+              summary: "A load of the table users on a:7171 has stopped. Its pages take memory until the next load or drop."
+      - { alertname: MayflyTableLoadAbandoned, eval_time: 22m }

@@ -38,6 +38,7 @@ import { freeStripe, hasFlushedKeys, uncountFlushed } from "./flushed_keys.ts";
 import { hashKeyWords } from "./key_hash.ts";
 import { shrinkSegment } from "./hash/segment_compaction.ts";
 import * as L from "./layout.ts";
+import { countIfManifest } from "./manifest_count.ts";
 import { assertKeyLocked, assertWriteLocked } from "./lock_checks.ts";
 import { allocateLong, dropLong, growLong, longBytes } from "./memory/long_value.ts";
 import { relinkPart } from "./memory/part_owner.ts";
@@ -584,6 +585,7 @@ export function insertRecord(shard: Shard, key: KeyRange, created: number, stamp
   const expiresAtMs = expiresAtMsOf(shard, created);
   if (hasFlushedKeys(shard)) prepareStripe(shard, key);
   adjustKeyCounts(shard, key.hash, created, 1, expiresAtMs !== 0 ? 1 : 0);
+  countIfManifest(shard, created);
   setDatabaseBit(shard, key.hash >>> shard.addressShift, key.database);
   insertEntry(shard, key.hash, created, stamp);
   if (expiresAtMs !== 0) noteExpiry(shard, key.hash, expiresAtMs);

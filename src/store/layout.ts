@@ -97,6 +97,8 @@ export const DISK_KEY_UNITS = WATCHED_KEYS + 3;
 export const DISK_VALUE_REST = WATCHED_KEYS + 4;
 /** The number of hashes whose names are in a schema. See `packed_row.ts`. */
 export const PACKED_ROWS = WATCHED_KEYS + 5;
+/** See `manifest_count.ts`. */
+export const MANIFESTS_ADDED = WATCHED_KEYS + 6;
 /** The number of flushed keys that are not freed yet. See `flushed_keys.ts`. */
 export const FLUSHED_KEYS = WATCHED_KEYS + 13;
 /** The stripe at which the freeing of flushed keys continues. */

@@ -10,6 +10,7 @@ import { group, type Metric, type MetricGroup, section } from "./table/metric_gr
 import { quoted } from "./table/metric_names.ts";
 import { PERSISTENCE_GROUPS } from "./table/persistence_rows.ts";
 import { CLUSTER_GROUPS, SERVER_GROUPS } from "./table/server_rows.ts";
+import { TABLE_GROUPS } from "./table/table_rows.ts";
 import { UPSTREAM_GROUPS } from "./table/upstream_rows.ts";
 
 type Value = ReturnType<Metric["read"]>;
@@ -26,18 +27,31 @@ export const METRIC_GROUPS: readonly MetricGroup[] = [
   ...Object.entries(LABELLED_ROWS).map(([name, rows]) => labelledGroup(name as Labelled, rows)),
   ...SERVER_GROUPS,
   ...KEY_GROUPS,
+  ...TABLE_GROUPS,
   ...MEMORY_GROUPS,
   ...DISK_GROUPS,
   ...PERSISTENCE_GROUPS,
   ...CLUSTER_GROUPS,
 ];
 
+/** A table's counters start at 0 before its first read, so that a rate includes that read. */
+function labelledCounts(
+  { services: { metrics } }: MetricSource,
+  name: Labelled,
+): Map<string, Record<string, number>> {
+  const counts = metrics.labelled(name);
+  for (const table of name === "tables" ? metrics.tables.read() : []) {
+    counts.getOrInsert(table.name, { hits: 0, misses: 0 });
+  }
+  return counts;
+}
+
 function labelledGroup(name: Labelled, rows: LabelledRows): MetricGroup {
   type Item = readonly [value: string, counters: Record<string, number>];
   const { valueField: info } = rows;
   return group<Item>({
     section: rows.section,
-    items: (source) => [...source.services.metrics.labelled(name)],
+    items: (source) => [...labelledCounts(source, name)],
     labels: { [rows.label]: ([value]) => value },
     line: ([value], index) => rows.line?.(value, index) ?? null,
     rows: [

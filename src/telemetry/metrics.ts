@@ -17,6 +17,7 @@ import { VERSION_TEXT_BYTES } from "../process/shared_versions.ts";
 import { createRequestMemory } from "./proxy_requests.ts";
 import { createTimesMemory, WorkerTimes } from "./proxy_times.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
+import { createTableFiguresMemory, SharedTableFigures } from "./table_figures.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
 import { RecentCounts } from "./recent_counts.ts";
@@ -98,6 +99,7 @@ export interface MetricsMemory {
   readonly dayHistory: SharedArrayBuffer;
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
+  readonly tables: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
   readonly proxyTimes: SharedArrayBuffer;
   /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
@@ -141,6 +143,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     dayHistory: createHistoryMemory(DAY_SAMPLES),
     forecast: createForecastMemory(),
     ttls: createTtlMemory(),
+    tables: createTableFiguresMemory(),
     upstream: createUpstreamMemory(workerCount),
     proxyTimes: createTimesMemory(workerCount),
     proxy: {
@@ -277,6 +280,7 @@ export class Metrics {
   readonly history: History;
   readonly forecast: SharedForecast;
   readonly ttls: TtlCensus;
+  readonly tables: SharedTableFigures;
   /** The workers' tables for each label, opened on first use. */
   readonly #labelled: Partial<Record<Labelled, readonly LabelledCounters[]>> = {};
   readonly #cells: Float64Array;
@@ -289,6 +293,7 @@ export class Metrics {
     this.history = new History(memory.history);
     this.forecast = new SharedForecast(memory.forecast);
     this.ttls = new TtlCensus(memory.ttls);
+    this.tables = new SharedTableFigures(memory.tables);
     this.#atReset = new Float64Array(memory.atReset);
     this.workerCount = this.#cells.length / CELLS_PER_WORKER;
     this.commands = new CommandMetrics(memory.commands, this.workerCount);

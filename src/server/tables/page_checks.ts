@@ -1,0 +1,116 @@
+// Checks the pages of the reported tables with TABLE.INFO, which also reaches other shard groups.
+//
+// A table is checked when its versions change, and then at intervals. One check runs at a time.
+import type { Engine } from "../../engine/engine.ts";
+import { JsonWriter, RESULT_FRAME } from "../../protocol/json_writer.ts";
+import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
+import type { Manifest } from "../../tables/manifest.ts";
+import { inProcessChunks } from "../chunk_pool.ts";
+import { takeJsonText } from "../http/json/json_body.ts";
+import { InternalClient } from "../loader_client.ts";
+
+const INTERVAL_MS_MIN = 60_000;
+/** A table's next check waits this many times as long as its last one took. */
+const REST_FACTOR = 100;
+/** A check fails while a group has no primary. */
+const RETRY_MS = 5000;
+
+export interface WatchedTable {
+  readonly name: string;
+  /** The database's number as clients see it. */
+  readonly database: number;
+  readonly manifest: Manifest;
+}
+
+/** What the pages of a version have shown. */
+export interface VersionCheck {
+  readonly rowCount: number;
+  readonly isDamaged: boolean;
+}
+
+/** The members of TABLE.INFO's versions that a check uses. */
+interface VersionInfo {
+  readonly version: number;
+  readonly loaded_at_ms: number;
+  readonly rows: number;
+  readonly bad_pages: number;
+}
+
+interface TableChecks {
+  /** By the version's ID. */
+  readonly versions: Map<string, VersionCheck>;
+  /** The IDs of the versions at the last attempt. */
+  ids: string;
+  dueAtMs: number;
+}
+
+export class PageChecks {
+  readonly #engine: Engine;
+  readonly #client: InternalClient;
+  readonly #writer: JsonWriter = new JsonWriter(new ReplyBuffer(inProcessChunks));
+  /** By `labelOf()`. */
+  #tables = new Map<string, TableChecks>();
+  #isRunning: boolean = false;
+
+  constructor(engine: Engine, fail: (error: unknown) => void) {
+    this.#engine = engine;
+    this.#client = new InternalClient(engine, fail);
+  }
+
+  /** Returns undefined if the version has not been checked yet. */
+  resultOf(table: WatchedTable, id: string): VersionCheck | undefined {
+    return this.#tables.get(labelOf(table))?.versions.get(id);
+  }
+
+  /** Forgets all other tables, and checks those of `tables` that are due. */
+  async run(tables: readonly WatchedTable[]): Promise<void> {
+    this.#tables = new Map(
+      tables.map(labelOf).map((label) => [
+        label,
+        this.#tables.get(label) ?? { versions: new Map(), ids: "", dueAtMs: 0 },
+      ]),
+    );
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    try {
+      for (const table of tables) await this.#checkIfDue(table);
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #checkIfDue(table: WatchedTable): Promise<void> {
+    const { clock, services } = this.#engine;
+    const { versions } = table.manifest;
+    const checks = this.#tables.get(labelOf(table));
+    const ids = versions.map(({ id }) => id).join();
+    if (checks === undefined || ids === "") return;
+    if (ids === checks.ids && clock.nowMs() < checks.dueAtMs) return;
+    const startMs = performance.now();
+    const infos = await this.#versionsOf(table);
+    const restMs = Math.max(INTERVAL_MS_MIN, REST_FACTOR * (performance.now() - startMs));
+    checks.ids = ids;
+    checks.dueAtMs = clock.nowMs() + (infos === null ? RETRY_MS : restMs);
+    if (infos === null) return;
+    checks.versions.clear();
+    for (const { id, number, loadedAtMs } of versions) {
+      // The table may have been dropped and loaded again meanwhile.
+      const info = infos.find((it) => it.version === number && it.loaded_at_ms === loadedAtMs);
+      if (info === undefined) continue;
+      checks.versions.set(id, { rowCount: info.rows, isDamaged: info.bad_pages > 0 });
+    }
+    await services.yieldToClients();
+  }
+
+  /** Returns null after an error. */
+  async #versionsOf({ name, database }: WatchedTable): Promise<VersionInfo[] | null> {
+    this.#writer.begin(RESULT_FRAME);
+    this.#client.session.select(database);
+    await this.#client.run([["TABLE.INFO", name]], this.#writer);
+    return JSON.parse(takeJsonText(this.#writer)).result?.versions ?? null;
+  }
+}
+
+function labelOf({ database, name }: WatchedTable): string {
+  return `${database} ${name}`;
+}

@@ -1,0 +1,21 @@
+// The metrics of versioned tables. `server/tables/table_watch.ts` keeps their figures current.
+import { toWallMs } from "../../clock.ts";
+import { group, type MetricGroup } from "./metric_group.ts";
+
+// deno-fmt-ignore
+export const TABLE_GROUPS: readonly MetricGroup[] = [
+  group({ items: (s) => s.services.metrics.tables.read(), labels: { table: (it) => it.name, db: (it) => it.database }, rows: [
+    { help: "The number of the table's served version.", read: (it) => it.version, prometheus: "mayfly_table_served_version" },
+    { help: "Time since the served version was loaded.",
+      read: (it, s) => it.loadedAtMs === null ? null : Math.max(0, Math.floor((toWallMs(s.nowMs) - it.loadedAtMs) / 1000)),
+      prometheus: "mayfly_table_age_seconds" },
+    { help: "The age at which the table is stale, if it has one.", read: (it) => it.maxAgeS, prometheus: "mayfly_table_max_age_seconds" },
+    { help: "Rows of the served version. An erasure shows after the next check of the pages.",
+      read: (it) => it.rowCount, prometheus: "mayfly_table_rows" },
+    { help: "Size of the served version.", read: (it) => it.bytes, prometheus: "mayfly_table_bytes" },
+    { help: "1 if a part of a kept version is missing or damaged. Pages are checked every minute, or less often if that takes over 0.6 s.",
+      read: (it) => it.isDamaged === null ? null : Number(it.isDamaged), prometheus: "mayfly_table_damaged" },
+    { help: "1 if a load has stopped without a commit or an abort.",
+      read: (it) => Number(it.isAbandoned), prometheus: "mayfly_table_load_abandoned" },
+  ] }),
+];

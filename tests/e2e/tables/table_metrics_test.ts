@@ -1,0 +1,153 @@
+// suite: long
+// The metrics of tables follow loads, damage, restarts and failovers, although no client reads them.
+import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
+import { CLAIM_MS } from "../../../src/tables/manifest.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
+import {
+  BY_ID,
+  nightFile,
+  nightOf,
+  table,
+  tableKeys,
+} from "../../support/data/versioned_tables.ts";
+import { needs } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, NodeGroup } from "../../support/servers/node_group.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
+
+const MINUTE_MS = 60_000;
+const LOAD_ID = "0123456789abcdef";
+const NONE = { served_version: undefined, rows: undefined, damaged: undefined };
+
+type Figures = Record<string, number | undefined>;
+
+/** Returns the samples of a table in a database, by their names without `mayfly_table_`. */
+async function figuresOf({ httpPort }: RunningServer, name: string, db: number): Promise<Figures> {
+  const text = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
+  const sample = new RegExp(`^mayfly_table_(\\w+){table="${name}"(?:,db="${db}")?} (.*)$`, "gm");
+  return Object.fromEntries(text.matchAll(sample).map(([, metric, value]) => [metric, +value]));
+}
+
+function untilFigures(
+  server: RunningServer,
+  expected: Figures,
+  name: string = "users",
+  db: number = 0,
+): Promise<unknown> {
+  let figures: Figures = {};
+  return until(() => `${JSON.stringify(figures)} has ${JSON.stringify(expected)}`, async () => {
+    figures = await figuresOf(server, name, db);
+    return Object.entries(expected).every(([key, value]) => isDeepStrictEqual(figures[key], value));
+  });
+}
+
+function load(server: RunningServer, path: string, ...flags: string[]): Promise<string> {
+  return table(0, server, "load", "users", path, ...BY_ID, ...flags);
+}
+
+async function checkCount(server: RunningServer): Promise<number> {
+  const stats = `${await ask(server, "INFO", "commandstats")}`;
+  assert.doesNotMatch(stats, /cmdstat_table\.list/);
+  return Number(/cmdstat_table\.info:calls=(\d+)/.exec(stats)?.[1] ?? 0);
+}
+
+Deno.test("the metrics follow a table from its load to its drop", async () => {
+  using folder = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, clock });
+  await load(server, nightFile(folder, 1, 3000), "--max-age", "1h");
+  const bytes = (await ask(server, "TABLE.INFO", "users") as unknown[]).flat(2);
+  await untilFigures(server, {
+    served_version: 1,
+    age_seconds: 0,
+    max_age_seconds: 3600,
+    rows: 3000,
+    bytes: bytes[bytes.indexOf("bytes") + 1] as number,
+    damaged: 0,
+    load_abandoned: 0,
+    hits_total: 0,
+    misses_total: 0,
+  });
+  clock.advance(2 * MINUTE_MS);
+  await load(server, nightFile(folder, 2, 3100));
+  await untilFigures(server, { served_version: 2, age_seconds: 0, rows: 3100, damaged: 0 });
+  await table(0, server, "rollback", "users");
+  await untilFigures(server, { served_version: 1, age_seconds: 120, rows: 3000 });
+
+  assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", "1", "2"), 2);
+  clock.advance(10 * MINUTE_MS);
+  await untilFigures(server, { rows: 2998 });
+  await ask(server, "TABLE.GET", "users", "IDS", "1", "3", "4");
+  await untilFigures(server, { hits_total: 2, misses_total: 1 });
+  await table(0, server, "drop", "users");
+  await untilFigures(server, { ...NONE, age_seconds: undefined, load_abandoned: undefined });
+  await load(server, nightFile(folder, 1, 3000));
+  await untilFigures(server, { served_version: 1, rows: 3000, max_age_seconds: undefined });
+});
+
+Deno.test("damage and an abandoned load show, and scrapes check no pages", async () => {
+  using folder = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, clock });
+  await load(server, nightFile(folder, 1, 3000));
+  await untilFigures(server, { damaged: 0 });
+  await ask(server, "CONFIG", "RESETSTAT");
+  assert.equal(await ask(server, "TABLE.LOAD", "BEGIN", "users", LOAD_ID), "+OK");
+  await ask(server, "TABLE.LOAD", "BEGIN", "first", LOAD_ID);
+  await untilFigures(server, { ...NONE, damaged: 0, load_abandoned: 0 }, "first");
+  clock.advance(CLAIM_MS + 1);
+  for (const name of ["users", "first"]) await untilFigures(server, { load_abandoned: 1 }, name);
+  assert.equal(await checkCount(server), 0);
+  await ask(server, "TABLE.LOAD", "ABORT", "users", LOAD_ID);
+  await untilFigures(server, { load_abandoned: 0 });
+
+  await ask(server, "DEL", (await tableKeys(server)).find((key) => key.endsWith(":1"))!);
+  clock.advance(10 * MINUTE_MS);
+  await untilFigures(server, { served_version: 1, damaged: 1 });
+  assert.equal(await checkCount(server), 1);
+  await load(server, nightFile(folder, 2, 3000), "--keep", "1", "--force");
+  await untilFigures(server, { served_version: 2, damaged: 0 });
+  await ask(server, "SET", "mayfly-table:users:{users}", "{");
+  await untilFigures(server, { ...NONE, damaged: 1 });
+});
+
+Deno.test("the metrics cover other databases, after a restart and after SWAPDB", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  const options = { workers: 2, flags: data.flags("always") };
+  {
+    await using server = await startServer(options);
+    await load(server, nightFile(folder, 1, 500));
+    await ask(server, "SAVE");
+    await load(server, nightFile(folder, 1, 700), "--db", "3", "--version", "9");
+    await server.kill();
+  }
+  await using server = await startServer(options);
+  await untilFigures(server, { served_version: 1, rows: 500, damaged: 0 });
+  await untilFigures(server, { served_version: 9, rows: 700, damaged: 0 }, "users", 3);
+  await ask(server, "SWAPDB", "3", "5");
+  await untilFigures(server, { served_version: 9, rows: 700, damaged: 0 }, "users", 5);
+  await untilFigures(server, NONE, "users", 3);
+  using client = await connect(server.port);
+  assert.deepEqual((await client.pipeline([["SELECT", "5"], ["FLUSHDB"]])).map(plain), [
+    "+OK",
+    "+OK",
+  ]);
+  await untilFigures(server, NONE, "users", 5);
+  await untilFigures(server, { rows: 500 });
+});
+
+Deno.test("a replica reports a table once it is primary", needs("nats-server"), async () => {
+  using folder = new DataDirectory();
+  await using cluster = await NodeGroup.start();
+  const [primary, replica] = await cluster.addPair();
+  await load(primary, nightFile(folder, 1, 3000));
+  await untilFigures(primary, { served_version: 1, rows: 3000, damaged: 0 });
+  await untilFigures(replica, NONE);
+  await cluster.kill(primary);
+  await untilFigures(replica, { served_version: 1, rows: 3000, damaged: 0 });
+  assert.equal(await nightOf(replica, 3000), 1);
+});
