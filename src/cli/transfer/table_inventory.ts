@@ -136,7 +136,7 @@ function manifestIn(bytes: Uint8Array | null, name: string): Manifest | null {
   try {
     return bytes && parseManifest(bytes, name);
   } catch (error) {
-    if (!(error instanceof TableError)) throw error;
+    TableError.from(error);
     return null;
   }
 }

@@ -6,6 +6,7 @@ import { joinPieces } from "../../bytes/piecewise_bytes.ts";
 import { toWallMs } from "../../clock.ts";
 import { SLICE_MS } from "../../commands/context/turns.ts";
 import { withString } from "../../commands/tables/locked_string.ts";
+import { MANIFEST_BYTES_MAX } from "../../commands/tables/table_store.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { TABLES_REPORTED_MAX } from "../../limits.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
@@ -22,7 +23,6 @@ import type { TableFigures } from "../../telemetry/table_figures.ts";
 import { type ManifestKey, ManifestKeys } from "./manifest_keys.ts";
 import { PageChecks, type WatchedTable } from "./page_checks.ts";
 
-const MANIFEST_BYTES_MAX = 4096;
 /** Stands for a manifest that cannot be parsed. */
 const UNREADABLE: Manifest = { ...NEW_MANIFEST };
 
@@ -86,7 +86,7 @@ export class TableWatch {
     try {
       return bytes && parseManifest(bytes, name);
     } catch (error) {
-      if (!(error instanceof TableError)) throw error;
+      TableError.from(error);
       return UNREADABLE;
     }
   }

@@ -174,8 +174,10 @@ Deno.test(
     assert.match((await setFormat(upgraded)).error, new RegExp(`newer release on .*:${old.port}`));
     await cluster.stop(old);
     await untilLevel(upgraded, PREVIOUS_FORMAT_LEVEL);
+    const load = ["load", "users", nightFile(folder, 1, 500), ...BY_ID];
+    assert.match(await table(1, upgraded, ...load), /set-format 7/);
     assert.equal((await setFormat(upgraded)).error, "");
-    await table(0, upgraded, "load", "users", nightFile(folder, 1, 500), ...BY_ID);
+    await table(0, upgraded, ...load);
     assert.equal(await nightOf(upgraded, 500), 1);
 
     // The older release can neither join the group, nor get its slots.

@@ -2,6 +2,7 @@
 // The metrics of tables follow loads, damage, restarts and failovers, although no client reads them.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
+import { slotOf } from "../../../src/bytes/slots.ts";
 import { CLAIM_MS } from "../../../src/tables/manifest.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import {
@@ -14,7 +15,7 @@ import {
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask, NodeGroup } from "../../support/servers/node_group.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 
@@ -151,3 +152,24 @@ Deno.test("a replica reports a table once it is primary", needs("nats-server"), 
   await untilFigures(replica, { served_version: 1, rows: 3000, damaged: 0 });
   assert.equal(await nightOf(replica, 3000), 1);
 });
+
+Deno.test(
+  "the group of a table's manifest reports it, with the damage of all groups",
+  needs("nats-server"),
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const first = await cluster.primary([await cluster.add()]);
+    const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
+    await load(first, nightFile(folder, 1, 6000));
+    await untilFigures(first, { rows: 6000, damaged: 0 });
+    const slot = slotOf(new TextEncoder().encode("users"));
+    await untilReply(first, /^\+OK/, "CLUSTER", "GIVE", "2", `${slot}`);
+    await untilFigures(second, { served_version: 1, rows: 6000, damaged: 0 });
+    await untilFigures(first, NONE);
+
+    await ask(first, "DEL", (await tableKeys(first)).find((key) => !key.endsWith("}"))!);
+    await load(first, nightFile(folder, 2, 6000), "--force");
+    await untilFigures(second, { served_version: 2, rows: 6000, damaged: 1 });
+  },
+);

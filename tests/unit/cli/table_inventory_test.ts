@@ -1,9 +1,12 @@
 // TableInventory finds the tables of which a copy has only a part.
 import assert from "node:assert/strict";
+import { GroupTables } from "../../../src/cli/cluster/group_tables.ts";
 import { keyMatcher } from "../../../src/cli/transfer/file_source.ts";
 import { TableInventory } from "../../../src/cli/transfer/table_inventory.ts";
 import { manifestBytes, NEW_MANIFEST } from "../../../src/tables/manifest.ts";
 import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
+import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
+import { type Effect, put, writeEffect } from "../../support/engine/log_maker.ts";
 
 const ID = "0123456789abcdef";
 const VERSION = { number: 4, id: ID, loadedAtMs: 1, rowCount: 9, pageCount: 3, bytes: 99 };
@@ -53,4 +56,26 @@ Deno.test("an inventory follows deletions and flushes, and merges groups by data
   assert.match(flawsOf(whole), /schema/);
   whole.flush(-1);
   whole.requireWhole();
+});
+
+Deno.test("GroupTables follows the deletions, flushes and swaps in a group's backup", () => {
+  const flawsWith = (...effects: Effect[]): string => {
+    const writer = new EffectWriter(0);
+    for (const effect of effects) writeEffect(writer, effect);
+    const group = new GroupTables();
+    group.apply(writer.bytes.subarray(0, writer.length));
+    const cluster = inventoryOf([MANIFEST, SCHEMA]);
+    group.addTo(cluster);
+    return flawsOf(cluster);
+  };
+  const pagesIn = (database: number): Effect[] => PAGES.map((key) => put(key, "v", 0, database));
+  const table = Uint8Array.from({ length: 16 }, (_, number) => number ^ 1);
+  assert.equal(flawsWith(...pagesIn(0)), "");
+  assert.equal(flawsWith({ kind: "databases", table }, ...pagesIn(1)), "");
+  const losses: Effect[] = [
+    { kind: "remove", database: 0, key: PAGES[1] },
+    { kind: "flush", database: 0 },
+    { kind: "databases", table },
+  ];
+  for (const loss of losses) assert.match(flawsWith(...pagesIn(0), loss), /lacks pages/, loss.kind);
 });
