@@ -164,7 +164,7 @@ export const LABELLED_ROWS = {
   tables: {
     label: "table", valuesMax: TABLE_LABELS_MAX, valueBytesMax: TABLE_LABEL_BYTES_MAX, section: "Stats",
     counters: {
-      hits: { help: "IDs that TABLE.GET found.", prometheus: "mayfly_table_hits_total" },
+      hits: { help: "IDs that TABLE.GET found, in all databases. Beyond 256 tables, the label is OTHER.", prometheus: "mayfly_table_hits_total" },
       misses: { help: "IDs that TABLE.GET did not find.", prometheus: "mayfly_table_misses_total" },
     },
   },
