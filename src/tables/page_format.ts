@@ -1,12 +1,12 @@
-// A page of a table: a header, and the rows of up to 64 bins, which a key's hash selects.
+// A page of a table: a header, and the rows of up to 32 bins, which a key's hash selects.
 //
 //   word 0        the mark: the second half of the version's ID, xor the page's number
 //   word 1        the hash of the header's further words
 //   from word 2   for each bin, the word at which it ends
 //
-// If rows were erased, zeros follow the last bin, and the page's last word has their number.
+// Zeros may follow the last bin. If rows were erased, the page's last word has their number.
 
-export const BIN_BITS_MAX = 6;
+export const BIN_BITS_MAX = 5;
 export const FIRST_END = 2;
 /** The results of `findRow()` other than a word. */
 export const ABSENT = -1;

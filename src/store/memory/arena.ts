@@ -27,6 +27,9 @@ const CLASS_OF_UNITS: Uint8Array = classTable(CLASS_UNITS);
  */
 export const SMALL_SHARD_PAGES = 512;
 export const NEARBY_SIZE_FACTOR = 1.25;
+/** From this many pages on, the excess is also at most this many units, because it then adds up. */
+const TINY_SHARD_PAGES = 32;
+const NEARBY_EXCESS_UNITS_MAX = 64;
 /** Compaction starts when free slots exceed this fraction of the slab pages. */
 const FRAGMENTED_FRACTION = 1 / 8;
 /** The `fillMax` with which any page that has a free slot may be evacuated. */
@@ -141,7 +144,9 @@ export function allocateRemoteSlot(shard: Shard, units: number): number {
 
 /** Allocates a free slot of a slightly larger class. Returns 0 if there is none. */
 function allocateNearbySlot(shard: Shard, sizeClass: number): number {
-  const unitsMax = CLASS_UNITS[sizeClass] * NEARBY_SIZE_FACTOR;
+  const units = CLASS_UNITS[sizeClass];
+  const excessMax = shard.words[L.SLAB_PAGES] < TINY_SHARD_PAGES ? units : NEARBY_EXCESS_UNITS_MAX;
+  const unitsMax = Math.min(units * NEARBY_SIZE_FACTOR, units + excessMax);
   for (let each = sizeClass + 1; CLASS_UNITS[each] <= unitsMax; each++) {
     if (shard.words[L.CLASS_HEADS + each] !== 0) return allocateSlot(shard, CLASS_UNITS[each]);
   }

@@ -7,9 +7,13 @@ import { Partition } from "./partition.ts";
 import { PARTITIONS, type Shuffle } from "./shuffle.ts";
 
 /** Shorter pages take more memory for their headers and keys, and longer ones are slower to search. */
-const PAGE_BYTES = 8000;
-/** Longer rows get pages of half that size, because a page with several could outgrow its record. */
-const SHORT_ROW_BYTES_MAX = 1000;
+const PAGE_BYTES = 4000;
+/**
+ * Pages of at least this many rows are padded to this fraction of their mean size. The few shorter ones
+ * would each start a slab of their own size class in every shard, which takes 1.5 % more memory.
+ */
+const PADDED_ROWS_MIN = 16;
+const PADDED_FRACTION = 0.75;
 /** The most rows per bin on average, unless the rows are short. More bins would only take memory. */
 const BIN_ROWS = 1.25;
 
@@ -21,8 +25,7 @@ export interface BuiltPage {
 }
 
 export function schemeOf(id: string, { rowBytes, rowCount }: Shuffle): PageScheme {
-  const pageBytes = rowBytes > rowCount * SHORT_ROW_BYTES_MAX ? PAGE_BYTES / 2 : PAGE_BYTES;
-  const pageCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / pageBytes), PAGES_MAX));
+  const pageCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / PAGE_BYTES), PAGES_MAX));
   const binBits = Math.ceil(Math.log2(rowCount / pageCount / BIN_ROWS));
   return new PageScheme(id, pageCount, Math.max(0, Math.min(binBits, BIN_BITS_MAX)));
 }
@@ -33,7 +36,9 @@ export function* buildPages(
   scheme: PageScheme,
 ): Generator<BuiltPage> {
   const rows = new Partition(shuffle, layout);
-  const page = new OpenPage(scheme, layout);
+  const isPadded = shuffle.rowCount >= PADDED_ROWS_MIN * scheme.pageCount;
+  const meanWords = shuffle.rowBytes / 4 / scheme.pageCount;
+  const page = new OpenPage(scheme, layout, isPadded ? Math.floor(PADDED_FRACTION * meanWords) : 0);
   for (let partition = 0; partition < PARTITIONS; partition++) {
     const sorted = rows.sort(partition, scheme);
     let next = page.fill(rows.words, sorted, 0);
@@ -54,7 +59,7 @@ class OpenPage {
   /** The first bin whose end is not yet known. */
   #bin = 0;
 
-  constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {
+  constructor(readonly scheme: PageScheme, readonly layout: RowLayout, readonly wordsMin: number) {
     this.#end = scheme.headerWords;
   }
 
@@ -79,9 +84,12 @@ class OpenPage {
     const { number, scheme } = this;
     this.#endBins(scheme.binMask + 1);
     scheme.seal(this.#words.i32, 0, number);
+    const words = Math.max(this.#end, this.wordsMin);
+    this.#words = this.#words.withCapacity(4 * words, 4 * this.#end);
+    this.#words.i32.fill(0, this.#end, words);
     const page = {
       number,
-      bytes: this.#words.u8.subarray(0, 4 * this.#end),
+      bytes: this.#words.u8.subarray(0, 4 * words),
       rowCount: this.#rowCount,
     };
     this.number++;

@@ -1,0 +1,20 @@
+// `deno task bench:tables`: what live columns add to a read, and each node's CPU per read in a cluster.
+// One client on a socket reads random IDs, and the servers share its machine.
+import { Command } from "commander";
+import { describeMachine } from "../peers/report/machine.ts";
+import { measureCluster } from "./cluster_reads.ts";
+import { measureLiveColumns } from "./live_reads.ts";
+
+const PARTS = { live: measureLiveColumns, cluster: measureCluster };
+const isToy = Deno.env.get("MAYFLY_BENCH_TOY") !== undefined;
+const { rows, reads, only } = new Command("deno task bench:tables")
+  .option("--rows <n>", "the table's rows", Number, isToy ? 2000 : 300_000)
+  .option("--reads <n>", "the reads of each measurement", Number, isToy ? 20 : 3000)
+  .option("--only <part>", Object.keys(PARTS).join(", "))
+  .parse(Deno.args, { from: "user" })
+  .opts<{ rows: number; reads: number; only?: string }>();
+
+console.log(describeMachine());
+for (const [name, measure] of Object.entries(PARTS)) {
+  if ((only ?? name) === name) await measure(rows, reads);
+}
