@@ -86,8 +86,8 @@ export class ConsolePage {
 
   #loadCatalog() {
     return this.#loading ??= (async () => {
-      const docs = await this.#session.run(["COMMAND", "DOCS"], JSON.parse);
-      const infos = this.#isReadOnly ? await this.#session.run(["COMMAND"], JSON.parse) : {};
+      const docs = await this.#session.run(["COMMAND", "DOCS"], false);
+      const infos = this.#isReadOnly ? await this.#session.run(["COMMAND"], false) : {};
       this.#catalog = new CommandCatalog(docs.result, infos.result);
       const error = docs.error ?? infos.error;
       if (error !== undefined) this.#print("note", `Cannot load the command reference: ${error}`);
@@ -185,7 +185,6 @@ export class ConsolePage {
     if (this.#isReadOnly && !this.#catalog.isReadOnly(args)) return { error: this.#refusal(args) };
     const { result, error } = await this.#session.run(args);
     if (error !== undefined) return { error };
-    if (queued !== null && result === "QUEUED") return { text: result };
     return {
       text: resultText(name, result, queued?.map(commandName)),
       nestedError: [result].flat().find((each) => each instanceof Error)?.message,

@@ -22,13 +22,13 @@ export class ConsoleSession {
     this.state = new ConsoleState(this.#firstUser);
   }
 
-  /** Connects if necessary. Resolves to `{result}` or `{error}`, which `parse` makes of the text. */
-  async run(command, parse = parseMessage) {
+  /** Connects if necessary. Resolves to `{result}` or `{error}`, as `parseMessage()` or as plain JSON. */
+  async run(command, isTyped = true) {
     if (this.#socket === null) this.#ready = this.#connect();
     const socket = this.#socket;
     const failure = await this.#ready;
     if (failure !== null) return failure;
-    const reply = await this.#send(socket, command, parse);
+    const reply = await this.#send(socket, command, isTyped);
     this.state.note(command, reply);
     return reply;
   }
@@ -89,11 +89,12 @@ export class ConsoleSession {
     return null;
   }
 
-  async #send(socket, command, parse = JSON.parse) {
+  async #send(socket, command, isTyped = false) {
     if (socket !== this.#socket) return CLOSED;
     const id = this.#nextId++;
-    socket.send(JSON.stringify({ id, command }));
-    return parse(await new Promise((resolve) => this.#pending.set(id, resolve)));
+    socket.send(JSON.stringify({ id, command, typed: isTyped }));
+    const text = await new Promise((resolve) => this.#pending.set(id, resolve));
+    return isTyped ? parseMessage(text) : JSON.parse(text);
   }
 
   #received(text) {

@@ -1,4 +1,5 @@
 // The user, database and transaction of the console's session, as its commands have set them.
+import { isQueued } from "./reply_texts.js";
 import { argumentText } from "./value_texts.js";
 
 export class ConsoleState {
@@ -34,7 +35,7 @@ export class ConsoleState {
     if (name === "exec" && !/^(?:NOPERM|NOAUTH)/.test(error)) {
       this.queued = null;
       if (Array.isArray(result)) queued?.forEach((each, i) => this.#apply(each, result[i]));
-    } else if (queued !== null && result === "QUEUED") queued.push(command);
+    } else if (queued !== null && isQueued(result)) queued.push(command);
     else if (error === undefined) this.#apply(command, result);
   }
 

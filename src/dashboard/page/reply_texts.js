@@ -1,18 +1,28 @@
 // Parses the console's JSON replies, and formats them as redis-cli does.
-import { formattedJson, isBinary, nameOfMember, quotedBytes } from "./value_texts.js";
+import { formattedJson, nameOfMember, quotedBytes } from "./value_texts.js";
 
 /** A JSON string, and the colon that makes it a member's name. */
 const JSON_STRING = /"([^"\\]*(?:\\.[^"\\]*)*)"(:?)/g;
-/** JSON replies do not distinguish a status or a report from a string. */
-const STATUSES = new Set(["OK", "PONG", "QUEUED", "RESET"]);
-/** The commands whose string is a user's data, and so is neither. */
-const DATA_COMMANDS = new Set(
-  `get getdel getex getset getrange substr hget hrandfield lindex lpop rpop lmove blmove rpoplpush
-  brpoplpush spop srandmember zrandmember randomkey echo dump hmatrix`.split(/\s+/),
-);
+/** What redis-cli prints before the text of a `TypedValue`. */
+const TYPE_LABELS = { "+": "", "=": "", ":": "(integer) ", ",": "(double) ", "(": "(bignum) " };
+/** The commands whose lines are a report. Only RESP3 clients get these as verbatim strings. */
+const REPORT_COMMANDS = new Set(["info", "client"]);
+
+/** A reply of a type that JSON lacks. */
+class TypedValue {
+  /** `resp` is the RESP3 type byte, followed by the text. */
+  constructor(resp) {
+    this.type = resp[0];
+    this.text = resp.slice(1);
+  }
+}
+
+export function isQueued(result) {
+  return result instanceof TypedValue && result.text === "QUEUED";
+}
 
 /**
- * Parses a WebSocket message. A map in its `result` becomes a Map, with its entries in the server's
+ * Parses the reply to a typed request. A map in its `result` becomes a Map, with its entries in the server's
  * order, and a nested error an Error.
  */
 export function parseMessage(text) {
@@ -29,6 +39,7 @@ function replyOf(value, isNested) {
   const members = Object.entries(value).map(([name, each]) => [name.slice(1), each]);
   const [onlyName, onlyValue] = members.length === 1 ? members[0] : [];
   if (onlyName === "base64") return { base64: onlyValue };
+  if (onlyName === "resp") return new TypedValue(onlyValue);
   if (onlyName === "error" && isNested) return new Error(onlyValue);
   return new Map(members.map(([name, each]) => [nameOfMember(name), replyOf(each, true)]));
 }
@@ -38,12 +49,13 @@ export function resultText(name, result, queuedNames = []) {
   if (name === "exec" && result?.length > 0) {
     return numbered(result.map((each, i) => [") ", resultText(queuedNames[i], each)]));
   }
-  if (typeof result !== "string" || DATA_COMMANDS.has(name)) return replyText(result);
-  if (STATUSES.has(result)) return result;
+  if (typeof result !== "string") return replyText(result);
   if (name === "stats") return formattedJson(result) ?? result;
-  // Reports such as INFO are easier to read without escapes.
-  const isReport = !isBinary(result) && /\n./s.test(result);
-  return isReport ? result.replaceAll("\r\n", "\n").trimEnd() : replyText(result);
+  return REPORT_COMMANDS.has(name) && result.endsWith("\n") ? linesText(result) : replyText(result);
+}
+
+function linesText(text) {
+  return text.replaceAll("\r\n", "\n").trimEnd();
 }
 
 /** Formats a value of `parseMessage()`. */
@@ -51,9 +63,8 @@ export function replyText(reply) {
   if (reply === null) return "(nil)";
   if (reply instanceof Error) return `(error) ${reply.message}`;
   if (typeof reply === "boolean") return `(${reply})`;
-  if (typeof reply === "number") {
-    return `(${Number.isInteger(reply) ? "integer" : "double"}) ${reply}`;
-  }
+  if (typeof reply === "number") return `(integer) ${reply}`;
+  if (reply instanceof TypedValue) return TYPE_LABELS[reply.type] + linesText(reply.text);
   if (Array.isArray(reply)) {
     return numbered(reply.map((each) => [") ", replyText(each)])) || "(empty array)";
   }

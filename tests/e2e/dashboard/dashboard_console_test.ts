@@ -160,6 +160,16 @@ Deno.test("the console reads and prints data as redis-cli does", needs("chromium
       '1# "b" => "OK"\n2# "10" => "x"\n3# "2" => "y"\n4# "\\xff" => "z"\n5# "base64:/w==" => "t"',
     ],
     ["HGET e3 b", '"OK"'],
+    ["HSET e4 resp +OK", "(integer) 1"],
+    ["HGETALL e4", '1# "resp" => "+OK"'],
+    ["TYPE e4", "hash"],
+    ["INCRBY big 9007199254740993", "(integer) 9007199254740993"],
+    ["GET big", '"9007199254740993"'],
+    ["ZADD z 1 a inf b", "(integer) 2"],
+    ["ZSCORE z a", "(double) 1"],
+    ["ZMSCORE z b", "1) (double) inf"],
+    ["ZRANK z a WITHSCORE", "1) (integer) 0\n2) (double) 1"],
+    [`EVAL "return {'OK', {ok='ä'}, {double=2}}" 0`, '1) "OK"\n2) ä\n3) (double) 2'],
     ['SET q k="a b"', "OK"],
     ["MULTI", "OK"],
     ...["HGETALL e1", "HGETALL q", "GET q", "PING"].map((line) => [line, "QUEUED"]),
@@ -170,6 +180,8 @@ Deno.test("the console reads and prints data as redis-cli does", needs("chromium
     ],
   ];
   for (const [line, reply] of replies) assert.equal(await runInConsole(page, line), reply, line);
+  assert.match(await runInConsole(page, "INFO server"), /^# Server\n/);
+  assert.match(await runInConsole(page, "LOLWUT"), /^[^"]/);
   assert.match(await runInConsole(page, "HMATRIX 1 row FP32 TEXT FIELDS 1 f"), /"\\xc3\\xa4@@"/);
   assert.deepEqual(errors, []);
 });

@@ -59,7 +59,7 @@ Deno.test("resultText() numbers nested replies as redis-cli does, and prints rep
   const text = (name: string, result: unknown): string =>
     resultText(name, parseMessage(JSON.stringify({ result })).result);
   assert.equal(
-    text("eval", ['a":', [1, null], { b: 1.5 }, []]),
+    text("eval", ['a":', [1, null], { b: { resp: ",1.5" } }, []]),
     '1) "a\\":"\n2) 1) (integer) 1\n   2) (nil)\n3) 1# "b" => (double) 1.5\n4) (empty array)',
   );
   assert.equal(text("info", "# Server\r\nport:1\r\n"), "# Server\nport:1");

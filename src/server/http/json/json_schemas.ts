@@ -59,6 +59,7 @@ export const SocketRequest = z.union([
   z.object({
     id: z.union([z.string(), z.number(), z.null()]).optional(),
     command: CommandWords,
+    typed: z.boolean().optional().describe("Keeps the RESP3 types that JSON lacks"),
   }).strict(),
   z.object({ subscribe: z.literal("stats") }).strict(),
   z.object({

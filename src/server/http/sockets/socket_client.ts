@@ -317,7 +317,7 @@ export class SocketClient {
       // Count one byte per character, because the exact UTF-8 length is costly to compute.
       this.#tools.counters[COUNTER.bytesIn] += text.length;
       const tooLong = sizeError([words!], this.#tools.services.settings.valueBytesMax);
-      if (tooLong === null) this.#run(words!, prefix);
+      if (tooLong === null) this.#run(words!, prefix, request.typed === true);
       else this.#rejectCommand(`ERR ${tooLong}`, prefix);
     } else if (!this.session.isAuthenticated) this.#fail(NO_AUTH);
     else if ("subscribe" in request && this.#refusal(request.subscribe) !== null) {
@@ -385,9 +385,14 @@ export class SocketClient {
     this.#sendInOrder(`{"unsubscribed":${JSON.stringify(names)}}`);
   }
 
-  #run(command: (string | Uint8Array)[], prefix: string): void {
+  #run(command: (string | Uint8Array)[], prefix: string, isTyped: boolean): void {
     const { runner, writers } = this.#tools;
-    const frame: JsonFrame = { result: `${prefix}"result":`, error: `${prefix}"error":`, end: "}" };
+    const frame: JsonFrame = {
+      result: `${prefix}"result":`,
+      error: `${prefix}"error":`,
+      end: "}",
+      isTyped,
+    };
     const writer = writers.takeJson(frame);
     const waiting = runner.start(this.session, [command], writer);
     if (!runner.isParked) {
