@@ -7,7 +7,7 @@
 
 const POOL_BYTES = 65_536;
 /** Longer arrays get their own buffer. */
-const POOLED_BYTES_MAX = 8192;
+export const POOLED_BYTES_MAX = 8192;
 /** Up to this length a byte loop is faster than a native copy. */
 const LOOP_BYTES_MAX = 48;
 

@@ -1,5 +1,5 @@
 // The reply of TABLE.GET with ARROW: one IPC stream, with a record batch for each step.
-import { pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { POOLED_BYTES_MAX, pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { recycle, recycledBytes } from "../../bytes/recycled_bytes.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
@@ -48,7 +48,7 @@ export class ArrowOutput extends ReservedReply implements TableOutput {
     const bytes = expectedBytes(neededBytes, doneCount, this.#rowCount, bytesMax);
     const error = yield* this.reserve(bytes);
     if (error !== null) return error;
-    const isLong = bytes > UNCOUNTED_REPLY_BYTES_MAX;
+    const isLong = bytes > POOLED_BYTES_MAX;
     const stream = new WordBuffer(isLong ? recycledBytes(bytes) : pooledBytes(bytes));
     if (this.#stream === NO_BYTES) stream.i32.set(this.#plan.schema);
     else stream.u8.set(this.#stream.u8.subarray(0, this.#length));
@@ -77,7 +77,7 @@ export class ArrowOutput extends ReservedReply implements TableOutput {
   protected free(): void {
     const { u8 } = this.#stream;
     this.#stream = NO_BYTES;
-    if (u8.length > UNCOUNTED_REPLY_BYTES_MAX) recycle(u8.buffer as ArrayBuffer);
+    if (u8.length > POOLED_BYTES_MAX) recycle(u8.buffer as ArrayBuffer);
   }
 }
 

@@ -77,8 +77,8 @@ export class IdReader {
     if (isPacked && kinds.length === 1 && kinds[0] !== "string") {
       return this.#readIntegers(keys, count);
     }
-    let to = 0;
-    let row = 0;
+    let row = isPacked && kinds.length === 1 ? this.#readShortTexts(keys, count) : 0;
+    let to = 4 * keys.starts[row];
     for (; row < count && to < STEP_BYTES; row++) {
       for (let i = 0; i < kinds.length; i++) {
         to = isPacked ? this.#addPacked(keys, i, to) : this.#addWord(keys, row, i, to);
@@ -102,6 +102,28 @@ export class IdReader {
     for (let row = 1; row <= count; row++) starts[row] = 2 * row;
     keys.count = count;
     this.#next += count;
+  }
+
+  /** Copies strings while it seeks their ends, which takes a third of the time. Returns their number. */
+  #readShortTexts(keys: KeyWords, countMax: number): number {
+    const { view } = this.#ids.args;
+    const { starts, words: { i32 } } = keys;
+    const start = this.#offsets[0];
+    const end = Math.min(this.#endOf(0), start + STEP_BYTES);
+    let row = 0;
+    let to = 0;
+    for (let at = start; row < countMax && at < end && to < i32.length - 2;) {
+      const word = view.getInt32(at, true);
+      const length = zeroIn(word);
+      i32[to] = length === 4 ? word : word & (1 << 8 * length) - 1;
+      to++;
+      at += Math.min(4, length + 1);
+      if (length === 4 || at > end) continue;
+      row++;
+      starts[row] = to;
+      this.#offsets[0] = at;
+    }
+    return row;
   }
 
   #addPacked(keys: KeyWords, column: number, to: number): number {
@@ -164,14 +186,17 @@ export class IdReader {
 /** Returns the offset of the first zero byte in `[start, end)`. It reads up to three bytes more. */
 function zeroAt(view: DataView, start: number, end: number): number {
   for (let at = start; at < end; at += 4) {
-    const word = view.getInt32(at, true);
-    // The lowest bit of this marks the first zero byte.
-    const marks = word - 0x01010101 & ~word & 0x80808080;
-    if (marks === 0) continue;
-    const zero = at + (31 - Math.clz32(marks & -marks) >> 3);
-    return zero < end ? zero : NO_ZERO;
+    const length = zeroIn(view.getInt32(at, true));
+    if (length < 4) return at + length < end ? at + length : NO_ZERO;
   }
   return NO_ZERO;
+}
+
+/** Returns the position of a word's first zero byte, or 4. */
+function zeroIn(word: number): number {
+  // The lowest bit of this marks the first zero byte.
+  const marks = word - 0x01010101 & ~word & 0x80808080;
+  return marks === 0 ? 4 : 31 - Math.clz32(marks & -marks) >> 3;
 }
 
 function longInteger(word: Uint8Array, kind: KeyKind): bigint {
