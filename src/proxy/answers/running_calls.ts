@@ -83,7 +83,8 @@ export class RunningCalls {
         if (isKept || isClosed) return STATEFUL;
         if (isKept === undefined) reader = this.#unlessKept(answer, reader, request, body);
       }
-      return { kind: "head", head: result, isCollapsed };
+      const headers = isCollapsed ? result.headers : [...result.headers, ...answer.cookies];
+      return { kind: "head", head: { ...result, headers }, isCollapsed };
     });
     return {
       joined: join(),

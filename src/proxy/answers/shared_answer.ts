@@ -19,10 +19,10 @@ import { type Bytes, NO_BYTES } from "../messages/body_source.ts";
 import type { ProxyError } from "../messages/proxy_error.ts";
 import {
   cacheDirectives,
+  cookiesOf,
   type Header,
   sharedHeaders,
   storedHeaders,
-  without,
 } from "../messages/proxy_headers.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import { judgeEntry } from "../policy/hit_policy.ts";
@@ -69,6 +69,8 @@ export class SharedAnswer implements CallOwner {
   /** Whether the answer says that the model server keeps it. Null if no answer says either. */
   readonly isKept = Promise.withResolvers<boolean | null>();
   isStopped = false;
+  /** The Set-Cookie headers, which `result` lacks. They are for the client that started the call. */
+  cookies: readonly Header[] = [];
   readonly #parts: ProxyParts;
   readonly #onEnded: () => void;
   #body: Bytes;
@@ -148,10 +150,8 @@ export class SharedAnswer implements CallOwner {
   }
 
   onHead(head: AnswerHead): void {
-    const { headers } = head;
-    this.#headers = this.request.isProbe
-      ? without(headers, "content-length")
-      : sharedHeaders(headers);
+    this.#headers = sharedHeaders(head.headers);
+    this.cookies = cookiesOf(head.headers);
     this.#received = new AnswerInspection(this.#parts, this.request, head);
     const lacksMemory = this.buffer.expectedBytes > PIECE_BYTES_MAX &&
       this.#parts.budget.output.isHeldUp;

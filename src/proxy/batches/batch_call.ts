@@ -3,7 +3,7 @@ import { Call } from "../calls/call.ts";
 import type { CallEnding, CallOwner } from "../calls/call_owner.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import type { Bytes } from "../messages/body_source.ts";
-import { headerValue, sharedHeaders } from "../messages/proxy_headers.ts";
+import { cookiesOf, headerValue, without } from "../messages/proxy_headers.ts";
 import type { Storing } from "../outcomes/outcome.ts";
 import { BATCH_ANSWER_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
@@ -78,8 +78,10 @@ export class BatchCall extends RequestCall<BatchAnswer | null> implements CallOw
   }
 
   onHead(head: AnswerHead): void {
-    const { batch: { slots }, buffer: { expectedBytes } } = this;
-    this.head = { ...head, headers: sharedHeaders(head.headers) };
+    const { batch: { outcome, slots }, buffer: { expectedBytes } } = this;
+    // Only this batch's client gets these headers, and it needs the cookies of all its calls.
+    const headers = [...cookiesOf(outcome.headers), ...without(head.headers, "content-length")];
+    this.head = { ...head, headers };
     if (expectedBytes > this.#bytesMax) return;
     // One turn covers the dropped outputs too, or batches would hold memory while they wait for more.
     const bytes = (expectedBytes || slots.answerBytes(this.sent.length)) + slots.droppedBytes;

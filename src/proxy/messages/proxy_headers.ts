@@ -61,13 +61,17 @@ export function returnedHeaders(lines: readonly Header[]): Header[] {
   return endToEnd(lines, NOT_RETURNED);
 }
 
-/**
- * Returns the headers of an answer that several clients share. Cookies are removed, because a
- * client must not get another's cookie, and a client that sent back a changing cookie would never
- * hit.
- */
+/** Returns the headers of an answer that several clients may share, which exclude its cookies. */
 export function sharedHeaders(headers: readonly Header[]): Header[] {
   return without(headers, "set-cookie", "content-length");
+}
+
+/**
+ * Returns the cookies of an answer. They are only for the client whose request reached the model.
+ * When it sends them back, they are part of its keys, unless hashed_headers.ts leaves them out.
+ */
+export function cookiesOf(headers: readonly Header[]): Header[] {
+  return headers.filter(([name]) => name === "set-cookie");
 }
 
 export function storedHeaders(shared: readonly Header[]): Header[] {

@@ -228,7 +228,7 @@ Deno.test("the proxy caches whole answers", async (t) => {
         const first = await proxy.post(CHAT, chat(encoding)),
           hit = await proxy.post(CHAT, chat(encoding));
         const names = ["x-own", "set-cookie", "x-ratelimit-remaining-tokens", "content-encoding"];
-        assert.deepEqual(names.map((name) => first.headers.get(name)), ["kept", null, "5", null]);
+        assert.deepEqual(names.map((name) => first.headers.get(name)), ["kept", "a=1", "5", null]);
         assert.deepEqual(names.map((name) => hit.headers.get(name)), ["kept", null, null, null]);
         assert.equal(
           hit.headers.get("cache-status"),
