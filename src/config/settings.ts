@@ -325,6 +325,11 @@ export class Settings {
     return this.isHeld ? Infinity : loadFloat(this.#float64, PAUSE_OF_ALL_ENDS_AT);
   }
 
+  /** Returns when CLIENT PAUSE ends for a write or another command, regardless of a switch-over. */
+  clientPauseEndsAtMs(isWrite: boolean): number {
+    return loadFloat(this.#float64, isWrite ? PAUSE_ENDS_AT : PAUSE_OF_ALL_ENDS_AT);
+  }
+
   /**
    * Pauses writes, or all commands. As in Redis, no pause is shortened, and ALL lasts until the
    * longest pause ends.

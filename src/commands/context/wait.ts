@@ -34,8 +34,9 @@ export interface WaitKind {
    * - `time out`: the same, but `onTimeout` replies after a second.
    * - `retry`: the command runs again at once. This also happens when more requests arrive.
    * - `close`: the command is cancelled and the connection closes.
+   * - `refuse`: the same, after an error that says so.
    */
-  readonly atInputEnd: "unwatched" | "continue" | "time out" | "retry" | "close";
+  readonly atInputEnd: "unwatched" | "continue" | "time out" | "retry" | "close" | "refuse";
 }
 
 /**
@@ -52,7 +53,9 @@ export const DISK: WaitKind = { isBlocked: false, needsRuntime: false, atInputEn
 /** A wait for memory, WAL space, or the end of a slot's handover. */
 export const RESOURCE: WaitKind = { isBlocked: false, needsRuntime: true, atInputEnd: "continue" };
 /** A wait for the end of CLIENT PAUSE. */
-export const PAUSE: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "continue" };
+export const PAUSE: WaitKind = { isBlocked: true, needsRuntime: false, atInputEnd: "refuse" };
+/** A wait for the end of a cluster's switch-over, which is short and must lose no command. */
+export const SWITCH_OVER: WaitKind = { ...PAUSE, atInputEnd: "continue" };
 /** A wait for replicas or the disk, in WAIT and WAITAOF. */
 export const SYNC: WaitKind = { isBlocked: true, needsRuntime: true, atInputEnd: "time out" };
 /** A wait for a value that another client computes under a `coalesce` rule. */

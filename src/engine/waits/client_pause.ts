@@ -5,7 +5,7 @@
 // turn on.
 import type { Command } from "../../commands/command.ts";
 import type { CommandContext } from "../../commands/context/context.ts";
-import { PAUSE, Wait } from "../../commands/context/wait.ts";
+import { PAUSE, SWITCH_OVER, Wait } from "../../commands/context/wait.ts";
 import { COMMANDS } from "../../commands/table.ts";
 import type { Invocation } from "../../protocol/key_spec.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
@@ -51,7 +51,10 @@ export class ClientPause {
   }
 
   #enqueue(isWrite: boolean): Wait {
-    const wait = Wait.toRetry(PAUSE), ticket = this.#context.services.settings.takePauseTicket();
+    const { services: { settings }, runners: { clock } } = this.#context;
+    const isClientPause = settings.clientPauseEndsAtMs(isWrite) > clock.nowMs();
+    const wait = Wait.toRetry(isClientPause ? PAUSE : SWITCH_OVER);
+    const ticket = settings.takePauseTicket();
     this.#queue.set(ticket, { wait, isWrite });
     wait.onEnd(() => this.#queue.set(ticket, null));
     this.#timer ??= setTimeout(() => this.release(), 0);

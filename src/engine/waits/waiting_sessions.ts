@@ -7,6 +7,9 @@ import { UNBLOCKED } from "../../protocol/error_replies.ts";
 import type { Session } from "../../session.ts";
 import { COUNTER, type WorkerMetrics } from "../../telemetry/metrics.ts";
 
+const LEFT_DURING_PAUSE =
+  "ERR the input ended during CLIENT PAUSE: this command and all later ones were not run";
+
 interface WaitingCommand {
   readonly wait: Wait;
   readonly command: Command;
@@ -60,6 +63,8 @@ export class WaitingSessions {
     else if (atInputEnd === "time out") wait.limit(HALF_CLOSED_WAIT_MS);
     else if (atInputEnd === "close" || atInputEnd === "continue" && isBlockingPop(command)) {
       if (wait.cancel()) session.isClosing = true;
+    } else if (atInputEnd === "refuse") {
+      if (wait.cancel((reply) => reply.error(LEFT_DURING_PAUSE))) session.isClosing = true;
     }
   }
 

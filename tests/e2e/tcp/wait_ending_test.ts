@@ -72,18 +72,26 @@ Deno.test("every kind of wait ends with its client, its rule or its pause", asyn
     assert.equal(await (await clients.open()).command("GET", "llm:b"), null);
   });
 
-  await t.step("paused writes run after a half-close, but a blocking pop does not", async () => {
+  await t.step("a half-close ends a paused pipeline with an error", async () => {
     await ask("CLIENT PAUSE 600000 WRITE");
-    const writer = await clients.block("INCR n", "INCR n", "BLPOP jobs 0");
-    const written = halfClose(writer);
-    assert.equal(await halfClose(await clients.block("BLPOP jobs 0")), "");
-    assert.match(String(await ask("CLIENT LIST")), /flags=b/);
-    assert.equal(await ask("GET n"), null);
-    // The writer's end must have been noticed, whichever worker it is on.
-    await ask("CLIENT LIST");
+    for (const write of ["INCR n", "BLPOP jobs 0"]) {
+      const writer = await clients.block("PING", write, "INCR n");
+      assert.match(await halfClose(writer), /^\+PONG\r\n-ERR .* were not run\r\n$/);
+    }
     await ask("CLIENT UNPAUSE");
-    assert.equal(await written, ":1\r\n:2\r\n");
-    assert.equal(await ask("LLEN jobs"), 1);
+    assert.deepEqual([await ask("GET n"), await ask("LLEN jobs")], [null, 1]);
+  });
+
+  await t.step("a paused write does not run after its client has left", async () => {
+    await ask("CLIENT PAUSE 600000 WRITE");
+    const short = await clients.block("INCR n");
+    const long = await clients.block("INCR n");
+    await long.send(encodeCommand(["SET", "n", new Uint8Array(2 ** 20)]));
+    short.close();
+    long.close();
+    await clients.untilBlocked(0);
+    await ask("CLIENT UNPAUSE");
+    assert.equal(await ask("GET n"), null);
   });
 
   await t.step("HTTP requests stop waiting when their client disconnects", async () => {

@@ -131,3 +131,17 @@ Deno.test("a DELPREFIX that is in progress stops during a pause", async () => {
   await server.admin.run("CLIENT UNPAUSE");
   assert.equal(await deleted, "50000");
 });
+
+Deno.test("a switch-over's hold keeps the write of a client that has stopped sending", async () => {
+  await using server = new Server();
+  const { engine } = server.path;
+  const client = server.open();
+  engine.services.settings.isHeld = true;
+  const reply = client.send(["SET", "a", "1"]);
+  engine.endInput(client.session);
+  assert.ok(client.session.isWaiting);
+  engine.services.settings.isHeld = false;
+  await server.admin.run("CLIENT UNPAUSE");
+  await reply;
+  assert.equal(await server.admin.run("GET a"), "1");
+});
