@@ -19,6 +19,7 @@ import { RdbWriter } from "./writer.ts";
 
 const PLAIN_TYPES = { list: 1, set: 2, hash: 4, zset: 5 } as const;
 const FIELD_TTL_TYPES = {
+  portable: null,
   "redis-7.0": null,
   "redis-8.8": TYPE_HASH_TIMES,
   "valkey-9": TYPE_HASH_EXPIRY,

@@ -14,11 +14,14 @@ import { RdbWriter } from "./writer.ts";
 
 /** The header, the highest value type, and the form of `back_lengths.ts` of each format. */
 export const FILE_FORMATS = {
+  portable: { header: "REDIS0010", typeMax: 19, isPadded: false },
   "redis-7.0": { header: "REDIS0010", typeMax: 19, isPadded: true },
   "redis-8.8": { header: "REDIS0014", typeMax: 28, isPadded: false },
   "valkey-9": { header: "VALKEY080", typeMax: VALKEY_TYPE_MAX, isPadded: false },
 } as const;
 export type FileFormat = keyof typeof FILE_FORMATS;
+/** The header of a portable file that Redis 7.0 would abort on. It rejects this version instead. */
+export const UNPADDED_HEADER = "REDIS0011";
 
 /** The offset of the listpack in the payloads of small hashes, sorted sets and sets, by type. */
 const LISTPACK_OFFSETS: Readonly<Record<number, number>> = { 16: 1, 17: 1, 20: 1, 25: 9 };

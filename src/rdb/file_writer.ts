@@ -22,7 +22,7 @@ export class RdbFileWriter {
   readonly #buffer = new Uint8Array(BUFFER_BYTES);
   readonly #view = new DataView(this.#buffer.buffer);
   #filled = 0;
-  readonly #checksum = new Crc64();
+  #checksum = new Crc64();
   #database = -1;
 
   /** `write` must consume its bytes before it returns, because the buffer is reused. */
@@ -94,11 +94,23 @@ export class RdbFileWriter {
       throw error;
     });
     if (result !== "written") file.truncate(start);
+    this.#addToChecksum(file, start);
+    return result;
+  }
+
+  /** Overwrites the header in `file`, which this writer's output must go to. */
+  replaceHeader(file: EditableFile, header: string): void {
+    this.#flush();
+    file.write(encoder.encode(header), 0);
+    this.#checksum = new Crc64();
+    this.#addToChecksum(file, 0);
+  }
+
+  #addToChecksum(file: EditableFile, start: number): void {
     for (let at = start; at < file.length; at += BUFFER_BYTES) {
       const bytes = file.read(at, Math.min(file.length, at + BUFFER_BYTES));
       this.#checksum.add(bytes, 0, bytes.byteLength);
     }
-    return result;
   }
 
   /** Writes a function library. */

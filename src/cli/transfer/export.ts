@@ -9,6 +9,7 @@ import {
   FILE_FORMATS,
   type FileFormat,
   payloadFor,
+  UNPADDED_HEADER,
 } from "../../rdb/file_formats.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { endpointOf } from "../client/client_options.ts";
@@ -40,6 +41,9 @@ const NO_PRODUCERS = "the stream was written, but its IDMP records need --format
 const NO_INDEX = "is not exported: create it again after an import (see --skip indexes)";
 /** The servers that load a format, but abort on its form of a length. See `back_lengths.ts`. */
 const ABORTS: Readonly<Partial<Record<FileFormat, string>>> = {
+  portable:
+    "servers before Redis 8.8 and Valkey 9.1 may reject this file or abort: for Redis 7.0 " +
+    "and Valkey 9.0, pass --format redis-7.0",
   "redis-7.0": "Redis 8.8 and Valkey 9.1 abort on this format: for them, pass --format " +
     "redis-8.8 or valkey-9",
   "valkey-9":
@@ -57,7 +61,7 @@ export function exportCommand(output: ToolOutput): Command {
     .argument("<file>", "the file to write, such as dump.rdb")
     .addOption(
       new Option("--format <server>", "the server that will load the file")
-        .choices(Object.keys(FILE_FORMATS)).default("redis-7.0"),
+        .choices(Object.keys(FILE_FORMATS)).default("portable"),
     )
     .option("--node-only", "only this node's keys, instead of those of its whole cluster")
     .option("--stray-keys", "only a cluster node's keys in slots that its group does not own")
@@ -146,6 +150,7 @@ export async function exportTo(
   if (ambiguousKey !== undefined && format in ABORTS) {
     const key = JSON.stringify(ambiguousKey);
     output.warn(`${key} has an element of a length at which ${ABORTS[format]}`);
+    if (format === "portable") writer.replaceHeader(file, UNPADDED_HEADER);
   }
   await source.verify();
   // One point in time has each table as it is, and a damaged one must not prevent the export.

@@ -144,7 +144,7 @@ Deno.test(
       exits(code, source, "export", file, ...flags);
     const pairs = Array.from({ length: 2000 }, (_, i) => `f${i} ${i}`).join(" ");
     await run(source, `${DATA}; HSET large ${pairs}; HPEXPIREAT large ${AT_MS} FIELDS 2 f1 f999`);
-    assert.match(await exporting(1), /1 skipped: not representable in redis-7.0.*"fields"/);
+    assert.match(await exporting(1), /1 skipped: not representable in portable.*"fields"/);
     for (const [reference, format] of [["redis", "redis-8.8"], ["valkey", "valkey-9"]] as const) {
       await exporting(0, "--format", format);
       await using other = await startReference({ reference, file });

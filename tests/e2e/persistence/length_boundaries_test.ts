@@ -2,6 +2,7 @@
 // Elements at the boundaries of RDB's length and integer encodings, to and from each server.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { needs, needsAll } from "../../support/needs.ts";
 import {
   installedServers,
   needsReference,
@@ -89,3 +90,35 @@ Deno.test("an export for Valkey warns of an element on which 9.0 aborts, and of 
   const [warning] = await warningsAfter("events", 16_378);
   assert.match(warning, /^"events" .* Valkey 9\.0 aborts .* pass --format redis-7\.0$/);
 });
+
+Deno.test(
+  "the reference servers load every boundary length from a default export, a backup and DUMP",
+  needsAll(needsReference(), needs("redis-cli")),
+  async () => {
+    await using mayfly = await sharedServer({ workers: 1 });
+    using directory = new DataDirectory();
+    using source = await connect(mayfly.port);
+    await run(mayfly, WRITES);
+    const expected = await run(mayfly, READS);
+    const exported = `${directory.path}/export.rdb`;
+    const backup = `${directory.path}/backup.rdb`;
+    assert.match((await tool(mayfly, "export", exported))[0], /pass --format redis-7\.0$/);
+    // Redis 7.0 rejects this version, instead of aborting.
+    assert.ok(Deno.readTextFileSync(exported).startsWith("REDIS0011"));
+    const args = ["-p", `${mayfly.port}`, "--rdb", backup];
+    assert.ok((await new Deno.Command("redis-cli", { args }).output()).success);
+    for (const [version, program] of installedServers()) {
+      if (!/8\.8\.|9\.1\./.test(version)) continue;
+      for (const file of [exported, backup]) {
+        await using loaded = await startRedis({ program, config, file });
+        assert.ok(await run(loaded, READS) === expected, `${file} in ${version}`);
+      }
+      await using target = await startRedis({ program, config });
+      using client = await connect(target.port);
+      for (const key of ["stream", "list", "hash", "scores"]) {
+        await client.command("RESTORE", key, "0", await source.command("DUMP", key) as Uint8Array);
+      }
+      assert.ok(await run(target, READS) === expected, `DUMP in ${version}`);
+    }
+  },
+);
