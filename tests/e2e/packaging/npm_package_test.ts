@@ -68,7 +68,7 @@ Deno.test({
           );
           using client = await connect(port);
           assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
-          await importTable(folder, [mayfly], port);
+          await loadTable(folder, [mayfly], port);
         }),
         { success: true, code: 0, signal: null },
       );
@@ -112,7 +112,7 @@ Deno.test({
         using client = await connect(port);
         assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
         assert.match(String(plain(await client.command("INFO", "server"))), /^runtime:Node\.js /m);
-        await importTable(cwd, ["env", ...node, launcher], port);
+        await loadTable(cwd, ["env", ...node, launcher], port);
       });
       assert.equal(status.code, 0);
     });
@@ -149,7 +149,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "an install from a git URL imports and serves a table, on Deno and on Node.js",
+  name: "an install from a git URL loads and serves a table, on Deno and on Node.js",
   ...needsAll(needsUnix("signals"), needs("npm", "git"), needsNodeRuntime()),
   async fn() {
     using folder = new DataDirectory();
@@ -158,7 +158,7 @@ Deno.test({
     for (const runtime of ["deno", "node"]) {
       const words = [`MAYFLY_RUNTIME=${runtime}`, findNode().path, "node_modules/.bin/mayfly"];
       await serve(folder.path, "env", words, async (port) => {
-        await importTable(folder.path, ["env", ...words], port);
+        await loadTable(folder.path, ["env", ...words], port);
         const info = String(await ask({ port }, "INFO", "server"));
         assert.match(info, new RegExp(`^runtime:${runtime}`, "im"));
       });
@@ -166,12 +166,18 @@ Deno.test({
   },
 });
 
-/** Imports a Parquet file in `cwd` with the command `mayfly`, and reads a row back. */
-async function importTable(cwd: string, mayfly: readonly string[], port: number): Promise<void> {
+/** Has the command `mayfly` load a Parquet file in `cwd` as hashes and as a table, and reads both. */
+async function loadTable(cwd: string, mayfly: readonly string[], port: number): Promise<void> {
   writeParquet({ path: cwd }, "users.parquet", { id: [7n], spend: [1.5] });
   const [program, ...words] = mayfly;
   await run(program, [...words, "import", "users.parquet", ...USER_KEY, "-p", `${port}`], cwd);
   assert.equal(await ask({ port }, "HGET", "user:7", "spend"), "1.5");
+  const load = ["table", "load", "users", "users.parquet", "--key", "id", "-p", `${port}`];
+  await run(program, [...words, ...load], cwd);
+  assert.deepEqual(
+    await ask({ port }, "TABLE.GET", "users", "IDS", "7", "8"),
+    [["spend", "1.5"], null],
+  );
 }
 
 /** Starts a server, and sends SIGTERM to the program after `use`: gives how that ended, once nobody answers any more. */
