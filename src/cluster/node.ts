@@ -41,6 +41,7 @@ import type { Condition, Heartbeat } from "./replication/membership.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { RowPacking } from "./row_packing.ts";
 import { SwitchOver } from "./switch_over.ts";
+import { UserCopy } from "./user_copy.ts";
 
 /** Effectively no limit: a replica holds what its primary holds and never evicts. */
 const REPLICA_LIMIT_BYTES = 2 ** 42;
@@ -70,6 +71,7 @@ export class Node implements StateActions {
   readonly #clients: ClientAccess;
   readonly #packing: RowPacking;
   readonly #health: NodeHealth;
+  readonly #userCopy: UserCopy;
   readonly #timers: ReturnType<typeof setInterval>[] = [];
   /** The node is a replica, and its store holds only committed changes. */
   #isClean = false;
@@ -155,6 +157,11 @@ export class Node implements StateActions {
       install: (formatLevel) => this.#installCatalog({ users: [], scripts: [], formatLevel }),
       flush: () => sender.flush(),
     });
+    this.#userCopy = new UserCopy({
+      ...parts,
+      slots,
+      install: (update) => this.#installCatalog(update),
+    });
     this.backups = new BackupSource({ group, store: options.store, slots, sender, catalog });
   }
 
@@ -232,10 +239,18 @@ export class Node implements StateActions {
     return null;
   }
 
+  /** Returns the users that commands have changed, or null if this node is not the primary. */
+  changedUsers(): CatalogUpdate | null {
+    if (this.member.role !== "primary") return null;
+    const { users, passwordRecord } = this.#catalog.contents;
+    return { users, passwordRecord, scripts: [] };
+  }
+
   /** Receives the slot table of any group's primary. */
   onSlotTable(group: number, entries: readonly SlotTableEntry[]): void {
     if (group === this.#options.group) return;
     this.slots.onSlotTable(group, entries);
+    this.#userCopy.onSlotTable(group);
     this.#publish();
   }
 
@@ -243,6 +258,7 @@ export class Node implements StateActions {
   onHeartbeat(heartbeat: Heartbeat, group = this.#options.group): void {
     const { node, role, maxmemoryBytes } = heartbeat;
     if (!this.format.accepts(heartbeat)) return;
+    if (node === this.#options.node) this.#userCopy.onEcho(nowMs());
     if (this.#heartbeats.onHeartbeat(heartbeat, group, nowMs())) {
       // A node that has just started needs the slot tables before it can direct clients.
       this.#slotsAnnouncedAtMs = -Infinity;
@@ -542,11 +558,18 @@ export class Node implements StateActions {
     const isNew = member.role !== this.#announcedRole ||
       this.#health.condition(nowMs()) !== this.#announcedCondition;
     if (isNew) this.#beat();
-    if (member.role === "loading") return this.#clients.pause();
+    if (member.role === "loading") {
+      this.#userCopy.invalidate();
+      return this.#clients.pause();
+    }
     if (member.role === "primary") this.#compactor.tick();
     else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
     if (!this.format.mayJoin) return;
     this.#loadedSequence = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
+    if (this.#userCopy.isDue(nowMs())) {
+      this.#clients.pause();
+      return void this.#userCopy.copy(nowMs());
+    }
     if (!this.#clients.isReady) this.#options.onUsersLoaded(this.#catalog.overriddenUsers);
     this.#clients.serve(() => this.#beat());
     this.slots.tick();
@@ -565,6 +588,8 @@ export class Node implements StateActions {
   }
 
   #publish(): void {
+    // The workers must not learn of another group while this node's users may be outdated.
+    if (this.#userCopy.isDue(nowMs())) this.#clients.pause();
     const { problem, isDown } = this.#health, durability = this.#options.durability();
     const status = { loads: this.#loadCount - 1, problem, isDown, ...durability && { durability } };
     this.#heartbeats.publish(this.slots.slotsByGroup, status, nowMs());

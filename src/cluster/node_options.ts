@@ -7,6 +7,7 @@ import type { Durability } from "../process/shared_cluster_state.ts";
 import type { SharedVersions } from "../process/shared_versions.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
 import type { UserText } from "./catalog.ts";
+import type { CatalogUpdate } from "./migration/definitions.ts";
 import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";
 import type { KeyCopyOptions } from "./migration/key_copy.ts";
@@ -50,6 +51,8 @@ export interface NodeOptions extends HeartbeatOptions {
   readonly scan: KeyCopyOptions["scan"];
   /** Sends a request to another group's primary. Null on a timeout. */
   readonly ask: (group: number, request: MigrationRequest) => Promise<MigrationResponse | null>;
+  /** Asks another group's primary for its changed users. Null on a timeout. */
+  readonly askForUsers: (group: number) => Promise<CatalogUpdate | null>;
   /** Asks a group's primary to hand over. Null on a timeout. */
   readonly askToSwitch: (
     group: number,

@@ -257,6 +257,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     },
     ask: (to, request) => bus.request(to, request),
     askToSwitch: (to, request, timeoutMs) => bus.askToSwitch(to, request, timeoutMs),
+    askForUsers: (from) => bus.askForUsers(from),
     awaitWorkers: (timeoutMs) => clusterState.awaitWorkers(config.workerCount, timeoutMs),
     durability: () => nats.durability.result,
     announceSlots: (entries) => bus.announceSlots(entries),
@@ -287,6 +288,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     onSlotTable: (from, entries) => node.onSlotTable(from, entries),
     onRequest: (request) => node.slots.answer(request),
     onSwitchRequest: (request) => node.switchOver.answer(request),
+    onUsersRequest: () => node.changedUsers(),
   });
   const relay = new MessageRelay({
     pubSub: bus,

@@ -1,6 +1,7 @@
-// The messages between nodes over core NATS: heartbeats, slot tables and migration requests.
+// The messages between nodes over core NATS: heartbeats, slot tables, users and migration requests.
 import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
+import type { CatalogUpdate } from "../migration/definitions.ts";
 import {
   decodeMigrationRequest,
   encodeMigrationRequest,
@@ -23,6 +24,7 @@ export interface BusListener {
   /** Returns the response, or null to send none, as when this node is not primary. */
   onRequest(request: MigrationRequest): Promise<MigrationResponse | null>;
   onSwitchRequest(request: SwitchRequest): Promise<SwitchResponse | null>;
+  onUsersRequest(): CatalogUpdate | null;
 }
 
 export class ClusterBus implements PubSub {
@@ -58,6 +60,10 @@ export class ClusterBus implements PubSub {
     this.#onMessage(subjectOf(cluster, this.#group, "switch"), async (message) => {
       const response = await listener.onSwitchRequest(decodeJson(message.data));
       if (response !== null && !this.#connection.isClosed()) message.respond(encodeJson(response));
+    });
+    this.#onMessage(subjectOf(cluster, this.#group, "users"), (message) => {
+      const users = listener.onUsersRequest();
+      if (users !== null && !this.#connection.isClosed()) message.respond(encodeJson(users));
     });
     this.#onMessage(subjectOf(cluster, this.#group, "ask"), (message) => this.#answer(message));
   }
@@ -124,6 +130,16 @@ export class ClusterBus implements PubSub {
     const subject = subjectOf(this.#cluster, group, "switch");
     return this.#connection.request(subject, encodeJson(request), { timeout })
       .then(({ data }) => decodeJson<SwitchResponse>(data), () => null);
+  }
+
+  /** Asks a group's primary for its changed users. Null on a timeout. */
+  askForUsers(group: number): Promise<CatalogUpdate | null> {
+    const subject = subjectOf(this.#cluster, group, "users");
+    return this.#connection.request(subject, new Uint8Array(0), { timeout: SLOT_ANSWER_MS })
+      .then(({ data }) => decodeJson<CatalogUpdate>(data), (error) => {
+        this.#errors.report(`copy the users of group ${group}`, error);
+        return null;
+      });
   }
 
   publish(subject: string, bytes: Uint8Array): void {

@@ -12,7 +12,7 @@ export function rootOf(cluster: string): string {
 export function subjectOf(
   cluster: string,
   group: number | "*",
-  topic: "log" | "snapshot" | "beat" | "slots" | "ask" | "import" | "switch",
+  topic: "log" | "snapshot" | "beat" | "slots" | "ask" | "import" | "switch" | "users",
 ): string {
   return `${rootOf(cluster)}.${group}.${topic}`;
 }

@@ -98,6 +98,11 @@ export class Heartbeats {
     return [this.members, ...this.#otherGroups.values()].flatMap(({ current }) => current);
   }
 
+  /** The numbers of the other groups that have been heard. */
+  get otherGroups(): number[] {
+    return [...this.#otherGroups.keys()];
+  }
+
   /** Like `knownNodes`, for one group. */
   knownNodesOf(group: number): Peer[] {
     return this.#membersOf(group)?.current ?? [];

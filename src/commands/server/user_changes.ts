@@ -121,7 +121,10 @@ async function changeGroups(
   return Math.max(...results.map((each) => each.status === "fulfilled" ? each.value : 0));
 }
 
-/** A group without slots still forwards its clients' commands, unless it has been stopped. */
+/**
+ * A group without slots still forwards its clients' commands. One that has been stopped copies the
+ * users when it returns; see user_copy.ts.
+ */
 function groupsInUse({ groups }: GroupFacts): number[] {
   return groups
     .filter(({ slots, members }) =>

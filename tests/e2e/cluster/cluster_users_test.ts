@@ -19,6 +19,35 @@ async function assertLogin(
   for (const reply of await askEach(nodes, "AUTH", ...login)) assert.match(`${reply}`, expected);
 }
 
+Deno.test(
+  "a group without slots copies the changes it has missed",
+  needs("nats-server"),
+  async () => {
+    await using cluster = await NodeGroup.start();
+    const owner = await cluster.add();
+    await cluster.primary();
+    const addOther = (): Promise<RunningServer> => cluster.add("--cluster-group", "2");
+    const stopped = await addOther();
+    await cluster.primary([stopped]);
+    await until("both groups are known", async () => (await groupsOf(owner)).length === 2);
+    for (const name of ["revoked", "app"]) {
+      assert.equal(await ask(owner, "ACL", "SETUSER", name, "on", ">old", "~*", "+@all"), "+OK");
+    }
+    await cluster.kill(stopped);
+    await untilReply(owner, /fail(?!\?)/, "CLUSTER", "NODES");
+    assert.equal(await ask(owner, "ACL", "DELUSER", "revoked"), 1);
+    assert.equal(await ask(owner, "ACL", "SETUSER", "app", "resetpass", ">new"), "+OK");
+
+    // The first starts as a replica and takes over, and the second joins it.
+    for (let i = 0; i < 2; i++) {
+      const node = await addOther();
+      await assertLogin([node], ["revoked", "old"], /^-WRONGPASS/);
+      await assertLogin([node], ["app", "old"], /^-WRONGPASS/);
+      await assertLogin([node], ["app", "new"], /^\+OK/);
+    }
+  },
+);
+
 Deno.test("a change of users covers the whole cluster", needs("nats-server"), async (test) => {
   await using cluster = await NodeGroup.start();
   const aclFile = `${cluster.nats.directory}/users.acl`;

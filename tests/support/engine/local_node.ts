@@ -230,6 +230,12 @@ export class LocalNode {
         const answers = cluster.nodes.map(({ node }) => node.switchOver.answer(request));
         return (await Promise.all(answers)).find((answer) => answer !== null) ?? null;
       },
+      askForUsers: (from) => {
+        const answers = cluster.nodes.map(({ group, node }) =>
+          group === from ? node.changedUsers() : null
+        );
+        return Promise.resolve(answers.find((answer) => answer !== null) ?? null);
+      },
       awaitWorkers: () => Promise.resolve(true),
       durability: () => null,
       evictFor: (bytes) => this.path.engine.makeRoom(bytes),

@@ -52,7 +52,7 @@ Deno.test({
       () => first.node.member.role === "primary" && second.node.member.role === "primary",
     );
     const nodes = [first, second];
-    assert.match(second.run("set a 1"), /^-(MOVED|CLUSTERDOWN) /);
+    await until("the second redirects", () => second.run("set a 1").startsWith("-MOVED "));
     for (let i = 0; i < KEYS; i++) {
       assert.equal(first.run(`set ${keyOf(i)} 0`), "+OK\r\n");
       assert.equal(first.run(`hset hash:${i} field ${i} other x${"x".repeat(i)}`), ":2\r\n");
