@@ -1,10 +1,10 @@
-// A primary's write path: sends the ring's contents, control records and lease renewals to the
+// A primary's write path: sends the ring's contents, control records and mandate renewals to the
 // replication log, one batch at a time.
 //
 // Only one append is in flight. Small writes are bound by Raft and fsync, so further appends would
 // mostly add failure cases.
 import { type Clock, toWallMs } from "../clock.ts";
-import { LEASE_MS, NODE_TICK_MS } from "../limits.ts";
+import { MANDATE_MS, NODE_TICK_MS } from "../limits.ts";
 import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import { FRAME_RECORDS } from "../wal/files/frame.ts";
 import type { Ring } from "../wal/ring.ts";
@@ -13,7 +13,7 @@ import type { Batcher, PendingBatch } from "./replication/batcher.ts";
 import type { GroupMember } from "./replication/group_member.ts";
 import { sleep } from "../runtime/sleep.ts";
 
-/** A primary without changes renews its lease this often. */
+/** A primary without changes renews its mandate this often. */
 export const RENEW_MS = 500;
 /**
  * How long a primary collects writes for which no reply waits. It adds to the loss window of
@@ -57,8 +57,8 @@ export interface SenderOptions {
 }
 
 export class BatchSender {
-  /** When the lease of the last batch sent ends, by the store's clock. */
-  leaseClockMs = 0;
+  /** When the mandate of the last batch sent ends, by the store's clock. */
+  mandateClockMs = 0;
 
   readonly #options: SenderOptions;
   readonly #urgent: ControlRecord[] = [];
@@ -166,7 +166,7 @@ export class BatchSender {
     return this.append({ kind: FRAME_RECORDS, text: "" });
   }
 
-  /** Passes the committed batch or record to `apply`. Both are null for a lease renewal. */
+  /** Passes the committed batch or record to `apply`. Both are null for a mandate renewal. */
   commit(apply: (batch: PendingBatch | null, record: ControlRecord | null) => void): void {
     const batch = this.#batch, record = this.#record;
     this.#batch = this.#record = null;
@@ -206,13 +206,13 @@ export class BatchSender {
     const batch = this.#batch, record = this.#record;
     if (batch === null && record === null && performance.now() - this.#sentAtMs < RENEW_MS) return;
     const clockMs = clock.nowMs();
-    this.leaseClockMs = clockMs + LEASE_MS;
+    this.mandateClockMs = clockMs + MANDATE_MS;
     const header = {
       ...member.next,
       kind: record?.kind ?? batch?.kind ?? FRAME_RECORDS,
       groups: batch?.groups ?? 0,
       oldestMs: toWallMs(Math.min(this.#oldestMs, expiryHoldMs())),
-      clockMs: toWallMs(clockMs) + LEASE_MS,
+      clockMs: toWallMs(clockMs) + MANDATE_MS,
     };
     const bytes = record !== null
       ? encodeText(header, record.text)

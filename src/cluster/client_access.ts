@@ -33,7 +33,7 @@ export class ClientAccess {
   /** Makes the node a replica. Replies that wait for the log are never sent. */
   rejectWrites(): void {
     const { ring, clusterState } = this.#options;
-    clusterState.leaseEndsAtMs = -Infinity;
+    clusterState.mandateEndsAtMs = -Infinity;
     clusterState.role = NODE_REPLICA;
     ring.setFailed(READ_ONLY);
     clusterState.logState = LOG_OK;
@@ -67,7 +67,7 @@ export class ClientAccess {
   setLogState(state: number, problem: string): void {
     const { ring, clusterState } = this.#options;
     if (state === clusterState.logState) return;
-    // A worker must never see a failed ring with LOG_OK, or it would skip the lease check.
+    // A worker must never see a failed ring with LOG_OK, or it would skip the mandate check.
     if (state === LOG_OK || state === LOG_NEARLY_FULL) {
       ring.setWorking();
       clusterState.logState = state;

@@ -4,7 +4,7 @@
 // its limit, so they also wait before the log reaches several times the size of the data. They wait
 // only while a snapshot can help. If a snapshot does not fit or keeps failing, writes that add data
 // are rejected, which is called a shortage. Deletions are rejected once they have used their share
-// of the log too. The rest is reserved for leases and FLUSHALL.
+// of the log too. The rest is reserved for mandates and FLUSHALL.
 import { CLUSTER_COMPACT_BYTES_MIN, CLUSTER_COMPACT_RECORDS_MIN, DOWN_MS } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";

@@ -1,20 +1,20 @@
 // A cluster node: applies the role changes and batches that `GroupMember` decides on to the store,
 // and tells the workers what they may serve.
 //
-// A primary that stalls loses its lease. So it never blocks on a shard's lock, works in slices, and
-// leaves the scans for snapshots to another thread. Replicas and loading nodes may block.
+// A primary that stalls loses its mandate. So it never blocks on a shard's lock, works in slices,
+// and leaves the scans for snapshots to another thread. Replicas and loading nodes may block.
 //
 // A primary that needs a lock queues for it (`store/lock_queue.ts`), and the holder hands it over.
-// Lease renewals and heartbeats stay on this thread, so a primary that cannot log its writes still
-// loses its lease.
+// Mandate renewals and heartbeats stay on this thread, so a primary that cannot log its writes
+// still loses its mandate.
 //
 // Expiry never overtakes a write. Each worker announces its clock between commands, and a batch
 // carries the oldest of these times. Replicas remove keys only up to that time, so an EXPIRE in
 // flight still finds its key. A new primary's clock starts no earlier than the end of the last
-// lease, and a group that takes slots advances its clock to the source's, so no expired key
+// mandate, and a group that takes slots advances its clock to the source's, so no expired key
 // returns.
 import { fromWallMs, toWallMs } from "../clock.ts";
-import { HEARTBEAT_MS, LEASE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
+import { HEARTBEAT_MS, MANDATE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
 import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
@@ -165,7 +165,7 @@ export class Node implements StateActions {
     this.backups = new BackupSource({ group, store: options.store, slots, sender, catalog });
   }
 
-  /** Whether this thread has a lease to renew. */
+  /** Whether this thread has a mandate to renew. */
   get mustNotBlock(): boolean {
     return this.member.role === "primary" && !this.#hasEnded;
   }
@@ -306,9 +306,9 @@ export class Node implements StateActions {
       this.#heartbeats.accept(batch.cursor);
     });
     this.#health.committedAtMs = nowMs();
-    clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
+    clusterState.mandateEndsAtMs = this.member.mandateEndsAtMs;
     if (!settings.isHeld) {
-      clusterState.expiryBoundMs = Math.min(this.#sender.leaseClockMs, this.slots.expiryHoldMs);
+      clusterState.expiryBoundMs = Math.min(this.#sender.mandateClockMs, this.slots.expiryHoldMs);
     }
     clusterState.notifyProgress();
     this.#onResigned?.();
@@ -336,7 +336,7 @@ export class Node implements StateActions {
       serverLog("warning", `the previous primary's clock was ${skewS} s ahead: keys expire by it`);
     }
     this.#heartbeats.becomePrimary();
-    clusterState.leaseEndsAtMs = this.member.leaseEndsAtMs;
+    clusterState.mandateEndsAtMs = this.member.mandateEndsAtMs;
     clusterState.role = states.NODE_PRIMARY;
     this.#packing.catchUp(PROMOTION_COMPACTION_MS);
     this.#compactStore(PROMOTION_COMPACTION_MS);
@@ -598,7 +598,7 @@ export class Node implements StateActions {
   #beat(): void {
     if (this.#hasEnded) return;
     const { name, serverLog, announceSlots } = this.#options, { role, last, isAhead } = this.member;
-    if (!isAhead && nowMs() - this.#health.committedAtMs < LEASE_MS) {
+    if (!isAhead && nowMs() - this.#health.committedAtMs < MANDATE_MS) {
       this.#heartbeats.prune(nowMs());
     }
     this.#announcedCondition = this.#heartbeats.condition = this.#health.condition(nowMs());

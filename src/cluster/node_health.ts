@@ -1,6 +1,6 @@
 // Decides what keeps a node from working, reports it, and restricts the node's clients accordingly.
 import { ProcessState } from "../config/settings.ts";
-import { CLAIM_MS, DOWN_MS, HEARTBEAT_MS, LEASE_MS, SUSPECT_MS } from "../limits.ts";
+import { CLAIM_MS, DOWN_MS, HEARTBEAT_MS, MANDATE_MS, SUSPECT_MS } from "../limits.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import type { ClientAccess } from "./client_access.ts";
 import type { LogCompactor } from "./log_compactor.ts";
@@ -86,7 +86,7 @@ export class NodeHealth {
     if (obstacle?.kind === "gap") heartbeats.needsSnapshotAfter = obstacle.sequence - 1;
     if (isFull) this.#freeSpace(nowMs);
     let state: number = states.LOG_OK, problem = this.loadError;
-    if (isFull && silentMs >= LEASE_MS) {
+    if (isFull && silentMs >= MANDATE_MS) {
       [state, problem] = [states.LOG_FULL, `JetStream is full: ${log.fullReason}`];
     } else if (isSilent) {
       [state, problem] = [states.LOG_UNAVAILABLE, UNAVAILABLE];

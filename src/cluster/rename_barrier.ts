@@ -6,7 +6,7 @@ import type { BatchSender } from "./batch_sender.ts";
 /**
  * Waits until the renames that have passed the rename gate, which the caller has closed, are
  * committed. Returns false if this node is no longer primary. It takes no lock, because a long script
- * would keep this thread from renewing its lease.
+ * would keep this thread from renewing its mandate.
  */
 export async function commitRenames(store: Store, sender: BatchSender): Promise<boolean> {
   const haveEnded = store.watchRunningWrites();

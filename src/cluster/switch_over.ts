@@ -1,7 +1,7 @@
 // A planned change of primary, for CLUSTER FAILOVER and SENTINEL FAILOVER.
 //
 // The primary waits until the replica has nearly caught up, pauses its clients' commands, commits
-// everything, and gives up its lease. Its heartbeat then invites the replica to append a claim
+// everything, and gives up its mandate. Its heartbeat then invites the replica to append a claim
 // after the last record. That claim is an ordinary record, so the other nodes need no part in this.
 //
 // If no claim is reported in time, the primary appends a record of its own. Only one of the two can
@@ -85,7 +85,7 @@ export class SwitchOver {
   }
 
   /**
-   * Claims the primary role as soon as the primary's lease has ended, or earlier if the primary
+   * Claims the primary role as soon as the primary's mandate has ended, or earlier if the primary
    * grants the request `asked`.
    */
   async #force(asked?: Promise<SwitchResponse | null>): Promise<string | null> {
@@ -205,7 +205,7 @@ export class SwitchOver {
     }
   }
 
-  /** Gives up the lease once the replica has every write. Returns the reason if it cannot. */
+  /** Gives up the mandate once the replica has every write. Returns the reason if it cannot. */
   async #drain(to: string, endMs: number): Promise<string | null> {
     const { member, sender, clusterState, settings, awaitWorkers } = this.#options;
     const isBusy = async () => !await awaitWorkers(endMs - nowMs());
@@ -222,8 +222,8 @@ export class SwitchOver {
       if (!await commit() || !this.#isPrimary) return "the replication log is busy";
     }
     if (settings.state > ProcessState.READY) return "the primary is stopping";
-    member.yieldLease();
-    clusterState.leaseEndsAtMs = -Infinity;
+    member.yieldMandate();
+    clusterState.mandateEndsAtMs = -Infinity;
     return null;
   }
 

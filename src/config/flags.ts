@@ -404,7 +404,7 @@ export const FLAGS = {
     field: "proxyStaleIfErrorMs",
     group: "Model proxy",
     fallback: "0",
-    help: "how long after the end of its lease an entry is served if the model fails",
+    help: "how long after the end of its warranty an entry is served if the model fails",
   },
   "proxy-audit-share": {
     ...vectorPercentage,

@@ -1,4 +1,4 @@
-// The state of a cluster node that its threads share: role, lease, replication progress and
+// The state of a cluster node that its threads share: role, mandate, replication progress and
 // topology.
 //
 // The cluster thread writes it and the workers read it, except for the workers' requests.
@@ -31,7 +31,7 @@ const PAUSED = 5;
 const LOG_STATE = 6;
 const REDIRECTS_WRITES = 7;
 // Indexes in the Float64Array.
-const LEASE_ENDS_AT = 4;
+const MANDATE_ENDS_AT = 4;
 const EXPIRY_BOUND = 5;
 const CLOCK = 6;
 const LAST_USER_CHANGE = 7;
@@ -285,12 +285,12 @@ export class SharedClusterState {
     }
   }
 
-  /** The end of the lease, by the cluster thread's monotonic clock. */
-  get leaseEndsAtMs(): number {
-    return loadFloat(this.#numbers, LEASE_ENDS_AT);
+  /** The end of the mandate, by the cluster thread's monotonic clock. */
+  get mandateEndsAtMs(): number {
+    return loadFloat(this.#numbers, MANDATE_ENDS_AT);
   }
-  set leaseEndsAtMs(ms: number) {
-    storeFloat(this.#numbers, LEASE_ENDS_AT, ms);
+  set mandateEndsAtMs(ms: number) {
+    storeFloat(this.#numbers, MANDATE_ENDS_AT, ms);
   }
 
   /**

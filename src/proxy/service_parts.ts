@@ -22,7 +22,7 @@ import { SharedSet } from "./resources/shared_set.ts";
 import { Sweep } from "./resources/sweep.ts";
 import { AuditSchedule } from "./revalidation/audit_schedule.ts";
 import { CheckRecords } from "./revalidation/check_records.ts";
-import { SYSTEM_LEASE_CLOCK } from "./revalidation/lease_clock.ts";
+import { SYSTEM_WARRANTY_CLOCK } from "./revalidation/warranty_clock.ts";
 import { RecentWidths } from "./revalidation/recent_widths.ts";
 import { Renewals } from "./revalidation/renewals.ts";
 import { Retention } from "./revalidation/retention.ts";
@@ -78,7 +78,7 @@ export function createParts(
   const { engine, metrics, gate, turns, fail, logError, onFreed, replaced } = options;
   const { config, settings, runId, cluster } = engine.services;
   const sweep = replaced?.sweep ?? new Sweep();
-  const clock = SYSTEM_LEASE_CLOCK;
+  const clock = SYSTEM_WARRANTY_CLOCK;
   const pacer = new RequestPacer(turns);
   const allMetrics = engine.services.metrics;
   const shared = allMetrics.memory.proxy;

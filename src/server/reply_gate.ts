@@ -47,8 +47,8 @@ interface Waiter {
 
 type Requester = Pick<Session, "consistency">;
 
-/** In a cluster: the primary's lease and replication progress. */
-interface Lease {
+/** In a cluster: the primary's mandate and replication progress. */
+interface Mandate {
   /** Whether this node may answer from memory, because no other can be the primary. */
   readonly isHeld: boolean;
   /** Whether the node is rejecting commands. Their error replies need not wait. */
@@ -72,7 +72,7 @@ export class ReplyGate implements ReplyHold {
   readonly #ring: Ring;
   readonly #inPlace: LogInPlace | null;
   readonly #writes: WriteGate;
-  readonly #lease: Lease | null;
+  readonly #mandate: Mandate | null;
   /** The consistency level of sessions that have not chosen one. */
   readonly #defaultLevel: number;
   /** Resolves once the clients that were ready have been served. */
@@ -92,7 +92,7 @@ export class ReplyGate implements ReplyHold {
     ring: Ring,
     published: () => number,
     inPlace: LogInPlace | null = null,
-    lease: Lease | null = null,
+    mandate: Mandate | null = null,
     defaultLevel = CONSISTENCY_QUORUM,
     endOfRound: (() => Promise<void>) | null = null,
     reads: ReadDependencies | null = null,
@@ -100,7 +100,7 @@ export class ReplyGate implements ReplyHold {
     this.#reads = reads;
     this.#endOfRound = endOfRound ?? (() => new Promise((resolve) => setImmediate(resolve)));
     this.#defaultLevel = defaultLevel;
-    this.#lease = lease;
+    this.#mandate = mandate;
     this.#ring = ring;
     this.#inPlace = inPlace;
     this.#writes = new WriteGate(ring, () => inPlace?.append());
@@ -112,7 +112,7 @@ export class ReplyGate implements ReplyHold {
     this.#publishedAtBegin = this.#published();
     this.#failuresAtBegin = this.#ring.failures;
     this.#reads?.begin();
-    if (this.#lease !== null) this.#wasPaused = this.#lease.isPaused;
+    if (this.#mandate !== null) this.#wasPaused = this.#mandate.isPaused;
   }
 
   /**
@@ -121,11 +121,11 @@ export class ReplyGate implements ReplyHold {
    * `hasWaited` is for a command that ended during a wait, where any thread may have logged it.
    */
   judge(requester: Requester, hasWaited = false): number | null {
-    const ring = this.#ring, lease = this.#lease;
-    if (lease !== null) {
+    const ring = this.#ring, mandate = this.#mandate;
+    if (mandate !== null) {
       const level = requester.consistency?.take() ?? this.#defaultLevel;
-      const cursor = this.#judgeInGroup(lease, level, requester);
-      if (cursor !== null) lease.noteWaitingReply();
+      const cursor = this.#judgeInGroup(mandate, level, requester);
+      if (cursor !== null) mandate.noteWaitingReply();
       return cursor;
     }
     if (ring.fsync !== FSYNC_ALWAYS) {
@@ -148,22 +148,22 @@ export class ReplyGate implements ReplyHold {
     return cursor;
   }
 
-  #judgeInGroup(lease: Lease, level: number, requester: Requester): number | null {
+  #judgeInGroup(mandate: Mandate, level: number, requester: Requester): number | null {
     const ring = this.#ring;
-    if (level === CONSISTENCY_ONE || this.#wasPaused && lease.isPaused) return null;
+    if (level === CONSISTENCY_ONE || this.#wasPaused && mandate.isPaused) return null;
     // The node is no longer the primary, so the batch may have read an uncommitted change.
     if (ring.failures !== this.#failuresAtBegin) return LOST;
     if (ring.isFailed) return this.#published() === this.#publishedAtBegin ? null : LOST;
-    // At level STRONG, or without a lease, append a marker to the ring. Its commit proves that the
-    // node is still the primary.
-    if (includesLevel(level, CONSISTENCY_STRONG) || !lease.isHeld) ring.mark();
+    // At level STRONG, or without a mandate, append a marker to the ring. Its commit proves that
+    // the node is still the primary.
+    if (includesLevel(level, CONSISTENCY_STRONG) || !mandate.isHeld) ring.mark();
     else if (!includesLevel(level, CONSISTENCY_ALL) && this.#hasReadCommitted(requester)) {
       return null;
     }
     const tail = ring.tail;
     if (!includesLevel(level, CONSISTENCY_ALL)) return ring.isSynced(tail) ? null : tail;
-    if (lease.isOnAllReplicas(tail)) return null;
-    lease.requestReplicaProgress();
+    if (mandate.isOnAllReplicas(tail)) return null;
+    mandate.requestReplicaProgress();
     // The request for acknowledgements travels with a record, so add one if none is pending.
     if (ring.isSynced(tail)) ring.mark();
     return tail + ALL_REPLICAS_OFFSET;
@@ -182,7 +182,7 @@ export class ReplyGate implements ReplyHold {
     if (isWriteTicket(cursor)) return this.#writes.isReached(cursor);
     return cursor < ALL_REPLICAS_POSITION_MIN
       ? this.#ring.isSynced(cursor)
-      : this.#lease!.isOnAllReplicas(cursor | 0);
+      : this.#mandate!.isOnAllReplicas(cursor | 0);
   }
 
   /** Registers a queue with held replies. Called while a batch's replies are being queued. */
@@ -231,18 +231,18 @@ export class ReplyGate implements ReplyHold {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    const ring = this.#ring, lease = this.#lease;
+    const ring = this.#ring, mandate = this.#mandate;
     while (this.#waiting.size > 0) {
-      const seen = lease?.progress ?? ring.synced, failures = ring.failures;
+      const seen = mandate?.progress ?? ring.synced, failures = ring.failures;
       for (const [queue, failuresBefore] of this.#waiting) {
         // Even if the WAL has recovered, the ring's contents at the failure were lost.
         if (failures !== failuresBefore) queue.abandon();
         else if (queue.resume()) continue;
         this.#waiting.delete(queue);
       }
-      const isSame = (lease?.progress ?? ring.synced) === seen && ring.failures === failures;
+      const isSame = (mandate?.progress ?? ring.synced) === seen && ring.failures === failures;
       if (this.#waiting.size === 0 || !isSame) continue;
-      if (lease !== null) await awaitInRuntime(lease.progressed(seen, WAIT_MS));
+      if (mandate !== null) await awaitInRuntime(mandate.progressed(seen, WAIT_MS));
       else if (!await this.#writeInPlace()) await awaitInRuntime(ring.syncedChanged(seen, WAIT_MS));
     }
     this.#isRunning = false;

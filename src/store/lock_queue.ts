@@ -1,4 +1,4 @@
-// Shard locks for a thread that must not block, such as the one that renews a cluster's lease.
+// Shard locks for a thread that must not block, such as the one that renews a cluster's mandate.
 //
 // Work runs at once if its shards are free. Otherwise it waits in a queue while the thread's event
 // loop continues. The holder of a busy shard hands it over, so a series of scripts cannot starve

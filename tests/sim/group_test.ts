@@ -72,7 +72,7 @@ function offer({ nodes, random, time }: SimulatedGroup): void {
   const primary = nodes.find(({ member }) => member.canSend), target = nodes[random.below(NODES)]!;
   if (primary === undefined || primary === target) return;
   const offered = { after: primary.member.last, clockMs: time.nowMs };
-  primary.member.yieldLease();
+  primary.member.yieldMandate();
   time.after(random.below(2) * random.below(3000), () =>
     target.link.hear(() => {
       if (!target.hasEnded) target.member.takeOffer(offered, target.nowMs);

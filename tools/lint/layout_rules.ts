@@ -34,7 +34,7 @@ const PROXY_LAYERS: readonly string[] = [
   "proxy/batches", // requests that are cached per input
   "proxy/answers", // requests that are cached whole
   "proxy/calls", // the state machine of a model call, and passing through
-  "proxy/revalidation", // the leases, checks and audits of old entries, and their TTLs
+  "proxy/revalidation", // the warranties, checks and audits of old entries, and their TTLs
   "proxy/policy", // what may use the cache, hit and be stored
   "proxy/versions", // model versions
   "proxy/keys", // cache keys

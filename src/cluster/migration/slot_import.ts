@@ -33,7 +33,7 @@ import type { LockQueue, Store } from "../../store/store.ts";
  * longer than others, so the size adapts until a slice takes about SLICE_MS.
  */
 const SLICE_BYTES_MIN = 1024, SLICE_BYTES_MAX = 65_536, SLICE_MS = 2;
-/** After this much work the thread yields, because it also sends appends and renews the lease. */
+/** After this much work the thread yields, because it also sends appends and renews the mandate. */
 const BUSY_MS_MAX = 10;
 /** The limit on imported effects that wait to be logged. */
 const QUEUED_BYTES_MAX = 1_048_576;

@@ -1,5 +1,5 @@
 // A separate NATS connection for each snapshot transfer. On the node's main connection, appends and
-// heartbeats would queue behind megabytes of chunks, and the lease could expire.
+// heartbeats would queue behind megabytes of chunks, and the mandate could expire.
 import type { NatsConnection } from "@nats-io/transport-node";
 import { sleep } from "../../runtime/sleep.ts";
 import { type ConnectionOptions, connectNats, socketOf } from "./connection.ts";

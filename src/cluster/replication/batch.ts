@@ -76,7 +76,7 @@ export interface BatchHeader {
   readonly groups: number;
   /** The earliest time that a worker of the primary may still use for expiry. */
   readonly oldestMs: number;
-  /** When the lease ends, by the primary's clock. */
+  /** When the mandate ends, by the primary's clock. */
   readonly clockMs: number;
 }
 
@@ -110,7 +110,7 @@ export function writeBatchHeader(bytes: Uint8Array, fields: BatchHeader): void {
   );
 }
 
-/** A batch without effects, to renew the lease or to resign. */
+/** A batch without effects, to renew the mandate or to resign. */
 export function encodeEmpty(fields: Omit<BatchHeader, "groups">): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES);
   writeBatchHeader(bytes, { ...fields, groups: 0 });
@@ -174,7 +174,8 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
 }
 
 /**
- * Whether replicas apply the batch. They apply lease renewals too, because these carry clock times.
+ * Whether replicas apply the batch. They apply mandate renewals too, because these carry clock
+ * times.
  */
 export function hasEffects({ kind }: BatchHeader): boolean {
   return kind === FRAME_RECORDS || kind === BATCH_PART || kind === BATCH_SLOTS ||

@@ -1,7 +1,7 @@
 // Computes when a replica may claim to be primary.
 //
 // Safety does not depend on this: only one of several claims commits. The timing keeps successive
-// leases apart, lets the most advanced replica go first, and delays a claim that would lose data
+// mandates apart, lets the most advanced replica go first, and delays a claim that would lose data
 // which another node still holds.
 //
 // Heartbeats likewise affect only how fast a group recovers, and who goes first.
@@ -41,7 +41,7 @@ export interface ElectionView {
   readonly hasSeed: boolean;
   /** The log holds an unrelated history, whose primary this node will replace. */
   readonly hasRival: boolean;
-  /** An operator wants this node to be primary, so it waits only for the lease to end. */
+  /** An operator wants this node to be primary, so it waits only for the mandate to end. */
   readonly isPreferred: boolean;
 }
 

@@ -1,9 +1,9 @@
 // The replication state machine of one node: log events in, actions out.
 //
 // It does no I/O and takes time as an argument, so simulations can run it. Every doubt (startup, an
-// interruption, an unexpected reply, an expired lease, its own claim) is resolved in one way: check
-// that the log still has the last committed record, then read from there to the end.
-import { CLAIM_MS, LEASE_MS, RELOAD_MS } from "../../limits.ts";
+// interruption, an unexpected reply, an expired mandate, its own claim) is resolved in one way:
+// check that the log still has the last committed record, then read from there to the end.
+import { CLAIM_MS, MANDATE_MS, RELOAD_MS } from "../../limits.ts";
 import {
   type Batch,
   BATCH_RENEWED,
@@ -106,7 +106,7 @@ export class GroupMember {
   #seedSnapshot = "";
   #isLeaving = false;
   #hasResigned = false;
-  /** The primary has given up its lease and appends nothing, so that a replica can claim. */
+  /** The primary has given up its mandate and appends nothing, so that a replica can claim. */
   #isYielding = false;
   #offer: Offer | null = null;
   /** The value of `#ahead` while its snapshot is being saved to rebuild the log, or null. */
@@ -147,7 +147,7 @@ export class GroupMember {
   #foreignSequence = 0;
 
   // Times on the node's monotonic clock.
-  #leaseFromMs = -Infinity;
+  #mandateFromMs = -Infinity;
   #retryAtMs = -Infinity;
   #recordAtMs = -Infinity;
   #commitReadAtMs = -Infinity;
@@ -178,7 +178,7 @@ export class GroupMember {
 
   /** Whether the log has just rejected this node's record for lack of space. */
   isLogFull(nowMs: number): boolean {
-    return nowMs - this.#fullAtMs < LEASE_MS;
+    return nowMs - this.#fullAtMs < MANDATE_MS;
   }
 
   /** Returns the obstacle that would keep this node from replacing a failed primary, or null. */
@@ -214,8 +214,8 @@ export class GroupMember {
   }
 
   /** Until when the primary may serve reads without asking the log; -Infinity on replicas. */
-  get leaseEndsAtMs(): number {
-    return this.#isPrimary && !this.#isLeaving ? this.#leaseFromMs + LEASE_MS : -Infinity;
+  get mandateEndsAtMs(): number {
+    return this.#isPrimary && !this.#isLeaving ? this.#mandateFromMs + MANDATE_MS : -Infinity;
   }
 
   /** Whether the node has reached the end of the log since the last start or interruption. */
@@ -281,24 +281,24 @@ export class GroupMember {
   }
 
   /**
-   * Gives up the lease and stops appending, so that the primary can invite a replica to claim
+   * Gives up the mandate and stops appending, so that the primary can invite a replica to claim
    * directly after `last`. Requires `canSend`.
    */
-  yieldLease(): void {
+  yieldMandate(): void {
     if (!this.canSend) throw new Error("a primary yielded with a batch in flight");
     this.#isYielding = true;
-    this.#leaseFromMs = -Infinity;
+    this.#mandateFromMs = -Infinity;
   }
 
   /**
-   * Resumes appending after `yieldLease()`. Either the next record or the replica's claim commits,
-   * but never both.
+   * Resumes appending after `yieldMandate()`. Either the next record or the replica's claim
+   * commits, but never both.
    */
   withdrawOffer(): void {
     this.#isYielding = false;
   }
 
-  /** Claims without waiting for a lease to end, as long as nothing follows the offer's record. */
+  /** Claims without waiting for a mandate to end, as long as nothing follows the offer's record. */
   takeOffer(offer: Offer, nowMs: number): void {
     this.#offer = offer;
     this.tick(nowMs);
@@ -454,15 +454,15 @@ export class GroupMember {
     const own = this.#own;
     if (own === null || this.#isLoading) return;
     const isTrusted = this.#isPrimary && this.#activity === IDLE &&
-      nowMs - this.#leaseFromMs < LEASE_MS;
+      nowMs - this.#mandateFromMs < MANDATE_MS;
     if (sequence === FULL) {
       this.#fullAtMs = nowMs;
       // The primary could not append either, so its silence is no reason to replace it.
       if (this.#options.members.primary(this.last.epoch, nowMs) !== null) this.#recordAtMs = nowMs;
     }
     if (sequence === UNKNOWN || sequence === FULL) {
-      // The same append is retried. If the lease has expired, another node may have taken over, so
-      // check the log first.
+      // The same append is retried. If the mandate has expired, another node may have taken over,
+      // so check the log first.
       this.#retryAtMs = nowMs + (sequence === FULL ? FULL_RETRY_MS : LOG_RETRY_MS);
       this.#mustCheck ||= !isTrusted;
     } else if (isTrusted && sequence === this.#expected + 1) {
@@ -600,7 +600,7 @@ export class GroupMember {
 
   #sendOwn(bytes: Uint8Array, nowMs: number): void {
     this.#own = { bytes, number: this.next.number, firstSentAtMs: nowMs };
-    if (nowMs - this.#leaseFromMs < LEASE_MS) this.#appendOwn();
+    if (nowMs - this.#mandateFromMs < MANDATE_MS) this.#appendOwn();
     else this.#check();
   }
 
@@ -618,7 +618,7 @@ export class GroupMember {
     this.#foreignBatches = this.#unreadable = 0;
     if (sequence >= this.#gap) this.#gap = 0;
     this.#oldestMs = Math.max(this.#oldestMs, batch.oldestMs);
-    // A resigning primary gives up the rest of its lease, so the time may decrease.
+    // A resigning primary gives up the rest of its mandate, so the time may decrease.
     this.#clockMs = kind === BATCH_RESIGN ? batch.clockMs : Math.max(this.#clockMs, batch.clockMs);
     if (this.#ahead !== null && !(isMine && kind === BATCH_RENEWED && this.#isNewer(batch))) {
       return this.#onCommittedWhileAhead(this.#ahead, batch);
@@ -658,7 +658,7 @@ export class GroupMember {
       this.#ahead = null;
       this.#isElected = true;
       this.#isRenewed = snapshot !== "";
-      this.#leaseFromMs = this.#claim!.firstSentAtMs;
+      this.#mandateFromMs = this.#claim!.firstSentAtMs;
       return;
     }
     this.#isElected = false;
@@ -668,7 +668,7 @@ export class GroupMember {
   }
 
   #accept(sequence: number): void {
-    if (this.#own !== null) this.#leaseFromMs = this.#own.firstSentAtMs;
+    if (this.#own !== null) this.#mandateFromMs = this.#own.firstSentAtMs;
     this.#own = null;
     this.#fullAtMs = -Infinity;
     this.#options.state.accept(sequence);
@@ -710,7 +710,7 @@ export class GroupMember {
   }
 
   #campaign(nowMs: number): void {
-    // The primary has given up the rest of its lease, so the time may decrease.
+    // The primary has given up the rest of its mandate, so the time may decrease.
     if (this.#isOffered) this.#clockMs = this.#offer!.clockMs;
     if (this.#ahead === null) return this.#sendClaim(this.#seedSnapshot, nowMs);
     if (this.#ahead.savedAs !== "") return this.#sendClaim(this.#ahead.savedAs, nowMs);

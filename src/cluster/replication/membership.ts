@@ -15,7 +15,7 @@ export interface Handover {
   readonly to: string;
   /**
    * The latest time that the primary has used for expiry. It is set once the primary has given up
-   * its lease, and lets the replica claim after the heartbeat's `last`.
+   * its mandate, and lets the replica claim after the heartbeat's `last`.
    */
   readonly clockMs?: number;
 }

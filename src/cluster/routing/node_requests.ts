@@ -2,7 +2,7 @@
 //
 // Messages are lost when either node replaces its connection to NATS. A pending read is then sent
 // again. A write must not be, so it soon times out, unless its node confirms that it is running.
-import { LEASE_MS, NODE_DELIVERY_MS } from "../../limits.ts";
+import { MANDATE_MS, NODE_DELIVERY_MS } from "../../limits.ts";
 import {
   encodeCommand,
   type NodeCommand,
@@ -96,8 +96,8 @@ export class NodeRequests {
   #checkPending(): void {
     for (const [number, pending] of this.#pending) {
       const { waitedMs, lossMs, options } = pending;
-      // A primary that hands over still replies. One that fails is not replaced within its lease.
-      const isReplaced = waitedMs >= LEASE_MS && options.isReplaced?.() === true;
+      // A primary that hands over still replies. One that fails is not replaced within its mandate.
+      const isReplaced = waitedMs >= MANDATE_MS && options.isReplaced?.() === true;
       if (isReplaced || waitedMs >= Math.min(options.timeoutMs, lossMs)) this.#end(number, null);
       pending.waitedMs += CHECK_MS;
     }

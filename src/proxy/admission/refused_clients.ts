@@ -20,7 +20,7 @@ const QUERY_KEY = /[?&](?:api[-_]?)?key=[^&]*/i;
 export class RefusedClients implements Upstream {
   readonly #clientOf = remembered(clientOf);
 
-  /** A client that is displaced from the set loses its hits when its leases lapse. */
+  /** A client that is displaced from the set loses its hits when its warranties lapse. */
   constructor(readonly upstream: Upstream, readonly keys: CacheKeys, readonly refused: SharedSet) {}
 
   has(request: UpstreamRequest, model: string | undefined): boolean {

@@ -1,4 +1,4 @@
-// Applies the leases, audits and doubts of revalidation/ to an answer that is cached whole.
+// Applies the warranties, audits and doubts of revalidation/ to an answer that is cached whole.
 import { embeds } from "../apis/api.ts";
 import { apiNamed } from "../apis/api_table.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
@@ -108,7 +108,7 @@ class EntryReview {
     return { due: { ...due, role, worth }, allowsStale: isOnlyCheck ? allowsStale : null };
   }
 
-  /** Serves an entry under its lease. */
+  /** Serves an entry under its warranty. */
   serve(): Review {
     const { parts: { audits, budget }, request, entry } = this;
     const isAudited = entry.description.storedAtMs < unauditedSinceMs(this.parts, request) &&

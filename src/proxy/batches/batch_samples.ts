@@ -45,7 +45,7 @@ const WAITING_INPUTS_MIN = 16;
 export class BatchSamples {
   /** Null until an output needs them. They are those of one model's name. */
   checks: Checks | null = null;
-  /** Whether the last choice has discarded outputs only to get their lease. */
+  /** Whether the last choice has discarded outputs only to get their warranty. */
   isOnlyCheck: boolean = false;
   /** The cached inputs that the batch's call takes along. They cause no call by themselves. */
   along: readonly Slot[] = [];
@@ -86,7 +86,9 @@ export class BatchSamples {
     this.#waitsUntilMs = parts.sweep.nowMs() + AUDIT_WAIT_MS_MAX;
   }
 
-  /** Returns the slots that have to be computed again. It needs no promise if all have a lease. */
+  /**
+   * Returns the slots that have to be computed again. It needs no promise if all have a warranty.
+   */
   choose(): Promise<Slot[]> | Slot[] {
     const unfit = this.#chooseUnfit();
     return Array.isArray(unfit) ? this.#takeAlong(unfit) : unfit.then((it) => this.#takeAlong(it));
@@ -229,10 +231,10 @@ export class BatchSamples {
     const checks = this.checks!;
     const chosen = [...this.#background].sort(([a], [b]) => a.index - b.index);
     const samples = chosen.map(([output, role]) => this.#sampleOf(output, role));
-    const { dayOldBeforeMs } = checks.lease;
+    const { dayOldBeforeMs } = checks.warranty;
     const waits =
       slots.filter((slot) => isBefore(slot, dayOldBeforeMs)).length >= WAITING_INPUTS_MIN &&
-      (samples[0].role === "audit" || checks.lease.isValid);
+      (samples[0].role === "audit" || checks.warranty.isValid);
     const inputs = this.#inputsOf({ ...request, body: new Uint8Array(request.body) });
     this.#background.clear();
     this.#heldWorth = null;
@@ -302,7 +304,7 @@ export class BatchSamples {
     while (choice.call === "waited") choice = await checks.choose(outputs, limits);
     const { state, call, roles, worth, isOnlyCheck } = choice;
     this.#heldWorth = worth;
-    // An entry without a lease gets a check instead of an audit.
+    // An entry without a warranty gets a check instead of an audit.
     if (state !== "held" && call !== "blocking") this.#unauditedSinceMs = 0;
     if (call === "background") this.#background = roles as Map<CachedOutput, SampleRole>;
     else for (const [output, role] of roles) discarded.add(this.#take(output, role));

@@ -132,7 +132,9 @@ export interface CacheDirectives {
   readonly refreshes: boolean;
   /** The oldest acceptable answer, or Infinity if the client names no limit. */
   readonly maxAgeS: number;
-  /** How long after its lease an entry may replace an error, or null if the client does not say. */
+  /**
+   * How long after its warranty an entry may replace an error, or null if the client does not say.
+   */
   readonly staleIfErrorS: number | null;
 }
 

@@ -25,7 +25,7 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly isProbe: boolean;
   /** Whether the model server may keep the answer, and the client has not agreed to share one. */
   readonly needsOwnState: boolean;
-  /** The age from which its entries need a lease, or 0. */
+  /** The age from which its entries need a warranty, or 0. */
   readonly revalidateMs: number;
   /** Whether it must not hit, because the upstream has refused its credentials. */
   readonly isRefused: boolean;

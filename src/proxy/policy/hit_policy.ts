@@ -1,6 +1,6 @@
 // Decides whether a stored entry may answer a request. Every lookup asks here: those of whole answers
 // and of a batch's inputs, before a call and during it. An old entry that may hit then also needs a
-// lease; see revalidation/.
+// warranty; see revalidation/.
 import type { AnswerDescription, Entry, OutputDescription } from "../store/cache_entry.ts";
 import type { AnyEntry, EntryVersions, VersionedRequest } from "../versions/request_version.ts";
 import type { CacheableRequest } from "./cacheable_request.ts";

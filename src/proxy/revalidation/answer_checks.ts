@@ -13,10 +13,10 @@ import {
   votesOf,
 } from "./answer_rule.ts";
 import { NO_COVERAGE, type StoredEntry } from "./check_coverage.ts";
-import { MATCHES_TO_LEASE } from "./check_gate.ts";
+import { MATCHES_PER_WARRANTY } from "./check_gate.ts";
 import { type CheckRecord, NO_NOISE } from "./check_record.ts";
 import { Checks, type Comparison } from "./checks.ts";
-import { isUnbroken, type Plan } from "./lease_rule.ts";
+import { isUnbroken, type Plan } from "./warranty_rule.ts";
 import {
   type Finding,
   type Knowledge,
@@ -45,19 +45,22 @@ interface Mismatch {
 
 export class AnswerChecks extends Checks {
   override allowsAudit(storedAtMs: number): boolean {
-    const isSpared = isUnsteady(this.lease.known, this.parts.clock.nowMs()) &&
+    const isSpared = isUnsteady(this.warranty.known, this.parts.clock.nowMs()) &&
       this.parts.audits.random() >= UNSTEADY_AUDIT_SHARE;
     return !isSpared && super.allowsAudit(storedAtMs);
   }
 
-  /** Without a lease, a matched entry is replaced. It then hits for a period, and can count again. */
+  /**
+   * Without a warranty, a matched entry is replaced. It then hits for a period, and can count
+   * again.
+   */
   override keeps(finding: Finding): boolean {
-    return super.keeps(finding) && (finding.role !== "check" || this.lease.isValid);
+    return super.keeps(finding) && (finding.role !== "check" || this.warranty.isValid);
   }
 
   /** Each mismatch of an unsteady model would cost further calls. */
   override get takesAlong(): boolean {
-    return !this.#isOwnRequestOnly && !isUnsteady(this.lease.known, this.parts.clock.nowMs());
+    return !this.#isOwnRequestOnly && !isUnsteady(this.warranty.known, this.parts.clock.nowMs());
   }
 
   protected get subject(): string {
@@ -68,7 +71,7 @@ export class AnswerChecks extends Checks {
     const { samples, departure, awaited } = comparison;
     const { gate, request: { revalidateMs } } = this;
     const mismatches = await this.parts.pacer.run(this.#findMismatches(comparison));
-    const { known } = this.lease;
+    const { known } = this.warranty;
     const verdicts: Verdict[] = samples.map(() => "same");
     let hasVaried = false;
     if (samples[0].role === "repeat") {
@@ -100,7 +103,7 @@ export class AnswerChecks extends Checks {
     const findings = samples.map((sample, i) => ({ ...sample, verdict: verdicts[i] }));
     // The answer may be that of the model before an update.
     if (departure.markedAtMs !== this.marks.markedAtMs) return findings;
-    // A mismatch that recent noise explains grants a lease, as that noise has.
+    // A mismatch that recent noise explains grants a warranty, as that noise has.
     const suffices = verdicts.every((it) => it === "same") &&
       (mismatches.length > 0 || await this.#countMatches(samples));
     const call = {
@@ -110,8 +113,8 @@ export class AnswerChecks extends Checks {
       sentAtMs: departure.atMs,
       nowMs: this.parts.clock.nowMs(),
     };
-    await this.apply((lease) => applyFindings(lease, call));
-    if (this.lease.known.noise.measuredAtMs !== call.nowMs) return findings;
+    await this.apply((warranty) => applyFindings(warranty, call));
+    if (this.warranty.known.noise.measuredAtMs !== call.nowMs) return findings;
     // The noise of some rows explains the mismatches of the others.
     return findings.map((it) => it.verdict === "same" ? it : { ...it, verdict: "noise" });
   }
@@ -125,8 +128,9 @@ export class AnswerChecks extends Checks {
     const roles = await super.sample(plan, entries, checks);
     if (checks === "none" || plan.due.length + plan.doubted.length === 0) return roles;
     const isWhole = this.#isOwnRequestOnly || plan.call !== "background" &&
-        (entries.length <= MATCHES_TO_LEASE || plan.doubted.length > 0 || this.gate.isContested);
-    const count = this.lease.isValid ? 0 : MATCHES_TO_LEASE - roles.size;
+        (entries.length <= MATCHES_PER_WARRANTY || plan.doubted.length > 0 ||
+          this.gate.isContested);
+    const count = this.warranty.isValid ? 0 : MATCHES_PER_WARRANTY - roles.size;
     const others = plan.due.filter((entry) => !roles.has(entry));
     const { random } = this.parts.audits;
     for (const entry of isWhole ? entries : spreadOver(others, Math.max(0, count), random)) {
@@ -156,25 +160,25 @@ export class AnswerChecks extends Checks {
   protected override async worthOf(whole: Reading | undefined): Promise<number> {
     if (whole === undefined) return 1;
     const { text } = await this.parts.pacer.run(this.#contentOf(whole));
-    return text.length >= TELLING_LENGTH_MIN ? MATCHES_TO_LEASE : 1;
+    return text.length >= TELLING_LENGTH_MIN ? MATCHES_PER_WARRANTY : 1;
   }
 
   protected override get isGranted(): boolean {
-    return this.lease.isValid;
+    return this.warranty.isValid;
   }
 
   /** An unsteady model has many doubts that end a few requests later. */
   protected override get toleratesDoubt(): boolean {
-    const { known } = this.lease;
+    const { known } = this.warranty;
     return votesOf(known) < FIRM_VOTES_MIN &&
       hasRecentNoise(known, this.request.revalidateMs, this.startedAtMs);
   }
 
-  /** Counts the samples of a check that has matched. Returns whether they complete a lease. */
+  /** Counts the samples of a check that has matched. Returns whether they complete a warranty. */
   async #countMatches(samples: readonly Sample[]): Promise<boolean> {
-    const { lease, gate, parts: { countedEntries }, request: { api } } = this;
-    const due = samples.filter((it) => it.role === "check" && !lease.vouchesFor(it));
-    if (isUnbroken(lease, due, gate)) return true;
+    const { warranty, gate, parts: { countedEntries }, request: { api } } = this;
+    const due = samples.filter((it) => it.role === "check" && !warranty.vouchesFor(it));
+    if (isUnbroken(warranty, due, gate)) return true;
     if (due.length === 0) return false;
     const worth = await this.worthOf(api.list ? undefined : due[0].old);
     let count = 0;
@@ -184,7 +188,7 @@ export class AnswerChecks extends Checks {
       if (!countedEntries.has(name)) count++;
       countedEntries.add(name);
     }
-    return gate.countMatches(count * worth, due.length * worth, lease.known.markedAtMs);
+    return gate.countMatches(count * worth, due.length * worth, warranty.known.markedAtMs);
   }
 
   /** Whether the route may have side effects. */

@@ -4,17 +4,17 @@
 //
 // the fresh answer                     verdict    effect
 // -------------------------------------------------------------------------------------------------
-// equals the stored one                same       It counts towards a lease. A run of them ends
+// equals the stored one                same       It counts towards a warranty. A run of them ends
 //                                                 a doubt.
 // differs, and a second one is four    different  It begins a doubt, and is a vote for a change.
 // times closer to it                              Ten votes retire the entries in doubt.
 // differs, and so does a second one    noise      It cancels two votes. If none remain, it ends the
-//                                                 doubt, and grants a lease.
+//                                                 doubt, and grants a warranty.
 // differs, without a second call       unknown    It begins a doubt, or counts as a match while the
 //                                                 last noise is recent and no vote remains.
 //
-// One match renews a lease. Once that has lapsed, a short answer or a row is only one of the matches
-// that check_gate.ts counts, because a fine-tune keeps most of them.
+// One match renews a warranty. Once that has lapsed, a short answer or a row is only one of the
+// matches that check_gate.ts counts, because a fine-tune keeps most of them.
 //
 // Where only a client's own request may be forwarded, its next request for an answer that has been
 // stored since the doubt began serves as the second call. That sample is a `repeat`.
@@ -24,7 +24,7 @@
 import { DAY_MS } from "../../config/proxy_settings.ts";
 import { NO_COVERAGE, withMatches } from "./check_coverage.ts";
 import { NO_NOISE, NO_STREAK } from "./check_record.ts";
-import type { Lease } from "./lease.ts";
+import type { Warranty } from "./warranty.ts";
 import { type Finding, type Knowledge, passes, type Verdict } from "./sample.ts";
 import { MATCHES_TO_CLEAR, stateOf } from "./vector_rule.ts";
 
@@ -45,7 +45,7 @@ export interface CallFindings {
   readonly findings: readonly Finding[];
   /** Whether two fresh answers have differed. */
   readonly hasVaried: boolean;
-  /** Whether these matches, with those before them, are enough for a lease. */
+  /** Whether these matches, with those before them, are enough for a warranty. */
   readonly suffices: boolean;
   readonly sentAtMs: number;
   readonly nowMs: number;
@@ -87,9 +87,9 @@ export function mayBorrow(known: Knowledge, earlierCount: number, inputCount: nu
   return count >= RUN_TO_BORROW && votesOf(known) === 0;
 }
 
-/** Returns what is known after a call, which is `lease.known` itself if that has not changed. */
-export function applyFindings(lease: Lease, call: CallFindings): Knowledge {
-  const { known } = lease;
+/** Returns what is known after a call, which is `warranty.known` itself if that has not changed. */
+export function applyFindings(warranty: Warranty, call: CallFindings): Knowledge {
+  const { known } = warranty;
   const findings = call.findings.filter((it) => stateOf(known, it.storedAtMs) !== "retired");
   const countOf = (verdict: Verdict): number =>
     findings.filter((it) => it.verdict === verdict).length;
@@ -97,10 +97,10 @@ export function applyFindings(lease: Lease, call: CallFindings): Knowledge {
   const votes = votesOf(known) + countOf("different") - VOTES_PER_NOISE * noiseCount;
   if (noiseCount > 0 && votes <= 0) {
     const noise = { distance: 0, measuredAtMs: call.nowMs };
-    return withLease(lease, { ...withoutDoubt(known), noise }, findings, call);
+    return withWarranty(warranty, { ...withoutDoubt(known), noise }, findings, call);
   }
   if (findings.every(({ verdict }) => verdict === "same")) {
-    return afterMatches(lease, findings, call);
+    return afterMatches(warranty, findings, call);
   }
   const mismatches = findings.filter(({ role, verdict }) =>
     role !== "repeat" && verdict !== "same"
@@ -124,29 +124,33 @@ export function applyFindings(lease: Lease, call: CallFindings): Knowledge {
   };
 }
 
-function afterMatches(lease: Lease, findings: readonly Finding[], call: CallFindings): Knowledge {
-  const { known } = lease;
+function afterMatches(
+  warranty: Warranty,
+  findings: readonly Finding[],
+  call: CallFindings,
+): Knowledge {
+  const { known } = warranty;
   const checks = findings.filter(({ role }) => role === "check" || role === "doubted");
   const count = checks.filter(({ storedAtMs }) => stateOf(known, storedAtMs) === "doubted").length;
   if (checks.length === 0) return known;
-  if (count === 0) return call.suffices ? withLease(lease, known, checks, call) : known;
+  if (count === 0) return call.suffices ? withWarranty(warranty, known, checks, call) : known;
   const matchCount = known.streak.matchCount + count;
   if (
     matchCount >= (isUnsteady(known, call.nowMs) ? UNSTEADY_MATCHES_TO_CLEAR : MATCHES_TO_CLEAR)
   ) {
-    return withLease(lease, withoutDoubt(known), checks, call);
+    return withWarranty(warranty, withoutDoubt(known), checks, call);
   }
   return { ...asAmbiguous(known), streak: { ...known.streak, matchCount } };
 }
 
-function withLease(
-  lease: Lease,
+function withWarranty(
+  warranty: Warranty,
   known: Knowledge,
   findings: readonly Finding[],
   { nowMs }: CallFindings,
 ): Knowledge {
   const samples = findings.filter(({ role }) => role !== "repeat");
-  return { ...known, coverage: withMatches(known, samples, lease, nowMs) };
+  return { ...known, coverage: withMatches(known, samples, warranty, nowMs) };
 }
 
 function withoutDoubt(known: Knowledge): Knowledge {

@@ -4,7 +4,7 @@
 // queue, and spend a quota that misses need. The share is therefore drawn from few requests.
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { Scope } from "../versions/scopes.ts";
-import type { LeaseClock } from "./lease_clock.ts";
+import type { WarrantyClock } from "./warranty_clock.ts";
 
 /** A pause holds on all workers, for one to two of these periods. */
 const PAUSES_MS = { audits: 60_000, measurements: 3_600_000 } as const;
@@ -24,7 +24,7 @@ export class AuditSchedule {
     readonly share: number,
     readonly pauses: SharedSet,
     readonly random: () => number,
-    readonly clock: LeaseClock,
+    readonly clock: WarrantyClock,
   ) {}
 
   /** Returns the items to audit. Send them at once. */

@@ -1,6 +1,7 @@
-// Decides which old entries a lease covers.
+// Decides which old entries a warranty covers.
 //
-// A round of checks begins with a match, and lasts as long as the lease. An entry needs two things:
+// A round of checks begins with a match, and lasts as long as the warranty. An entry needs two
+// things:
 //
 // - A sample of this round that is as old, and nearly as long. An older entry may predate a swap or
 //   have drifted further, and a longer input may exceed a new limit.
@@ -41,7 +42,7 @@ export interface Coverage {
 }
 
 /** A round that has begun before the first time has lapsed. One from the second on can be inherited. */
-export interface LeaseTimes {
+export interface WarrantyTimes {
   readonly sinceMs: number;
   readonly recentSinceMs: number;
 }
@@ -72,7 +73,7 @@ export function lapsedBefore(coverage: Coverage, sinceMs: number): Coverage {
 export function withMatches(
   { coverage, markedAtMs }: { readonly coverage: Coverage; readonly markedAtMs: number },
   samples: readonly StoredEntry[],
-  { sinceMs, recentSinceMs }: LeaseTimes,
+  { sinceMs, recentSinceMs }: WarrantyTimes,
   nowMs: number,
 ): Coverage {
   if (samples.length === 0) return coverage;

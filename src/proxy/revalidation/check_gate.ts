@@ -1,18 +1,18 @@
 // The state of each scope's checks that a node's workers share: which are running, how the last one
 // has ended, and what the hits have paid for.
 //
-// A lease needs `MATCHES_TO_LEASE` matches. A running check is *worth* those that it can bring, which is
-// all of them where one match is enough. Further requests wait while the matches so far and the running
-// checks suffice.
+// A warranty needs `MATCHES_PER_WARRANTY` matches. A running check is *worth* those that it can
+// bring, which is all of them where one match is enough. Further requests wait while the matches so
+// far and the running checks suffice.
 //
 // Slots are not locked, and a scope may displace another. Either costs only a further check, because
-// the leases themselves are in the store.
+// the warranties themselves are in the store.
 import { checksumOf } from "../versions/named_version.ts";
 import type { Scope } from "../versions/scopes.ts";
-import { type LeaseClock, SKEW_MS_MAX } from "./lease_clock.ts";
+import { SKEW_MS_MAX, type WarrantyClock } from "./warranty_clock.ts";
 
 /** So many equal short answers leave a change of a tenth of them unnoticed in 3 % of all cases. */
-export const MATCHES_TO_LEASE = 32;
+export const MATCHES_PER_WARRANTY = 32;
 /** How long a call may take that no request waits for. It is enough to load a model first. */
 export const UNATTENDED_MS_MAX = 300_000;
 /** The checks per period that need not be paid for. Only they may delay a request. */
@@ -24,13 +24,13 @@ const BORROWED_CALLS_MAX = 10;
 /** An audit costs as much CPU as many hits, so a flood of those gets only a burst, and then one per gap. */
 const AUDIT_BURST = 20;
 const AUDIT_GAP_MS = 1000;
-/** The longest time that a lease outlasts its period while it is being renewed. */
+/** The longest time that a warranty outlasts its period while it is being renewed. */
 const GRACE_MS_MAX = 20_000;
 /** The longest time that a second call keeps others from being made. */
 const MEASURING_MS_MAX = 60_000;
 /** An entry from a large batch has only its share of that call's time, which no check can meet. */
 const WAIT_MS_MIN = 1000;
-/** A slow model's lease is renewed after this part of its period at the earliest. */
+/** A slow model's warranty is renewed after this part of its period at the earliest. */
 const RENEWAL_SHARE_MIN = 0.25;
 /** A failed renewal is tried again so often within the grace time. */
 const RETRIES_PER_GRACE = 8;
@@ -61,7 +61,7 @@ const SAVED_CALLS = 14;
 const UNCOUNTED_CALLS = 15;
 /** The time by which the audits so far would have been spread evenly. */
 const AUDITED_UNTIL = 16;
-/** The matches towards a lease, and the mark under which they were counted. */
+/** The matches towards a warranty, and the mark under which they were counted. */
 const MATCH_COUNT = 17;
 const COUNTED_MARK = 18;
 /** It changes whenever that count starts again. */
@@ -76,7 +76,7 @@ const SET_WORDS = 4 * SLOT_WORDS;
 const CONTESTED = -1;
 const FAILED = -2;
 
-/** Returns how long a lease outlasts its period under steady traffic. */
+/** Returns how long a warranty outlasts its period under steady traffic. */
 export function graceMsOf(periodMs: number): number {
   return Math.min(GRACE_MS_MAX, periodMs / 3);
 }
@@ -86,9 +86,9 @@ export class CheckGate {
   readonly #words: Float64Array;
   readonly #at: number;
   readonly #periodMs: number;
-  readonly #clock: LeaseClock;
+  readonly #clock: WarrantyClock;
 
-  constructor(words: Float64Array, scope: Scope, periodMs: number, clock: LeaseClock) {
+  constructor(words: Float64Array, scope: Scope, periodMs: number, clock: WarrantyClock) {
     const nowMs = clock.nowMs();
     this.#words = words;
     this.#at = slotOf(words, scope, nowMs);
@@ -109,7 +109,7 @@ export class CheckGate {
     return this.#get(RECORD_VERSION);
   }
 
-  /** Whether hits are so frequent that a lease is worth renewing in the background. */
+  /** Whether hits are so frequent that a warranty is worth renewing in the background. */
   get isSteady(): boolean {
     return this.#clock.nowMs() - this.#get(HIT_AT) < this.#graceMs && !this.isContested;
   }
@@ -119,7 +119,7 @@ export class CheckGate {
     return this.#clock.nowMs() < Math.max(this.#get(BUSY_UNTIL), this.#get(MEASURING_UNTIL));
   }
 
-  /** Whether some matches have been counted, but too few for a lease. */
+  /** Whether some matches have been counted, but too few for a warranty. */
   get isCounting(): boolean {
     return this.#get(MATCH_COUNT) > 0;
   }
@@ -165,8 +165,9 @@ export class CheckGate {
   }
 
   /**
-   * Returns how long before the end of its period a lease is renewed. A check that takes twice as long
-   * as expected still ends within half of the grace time. `modelMs` is what the entries once took.
+   * Returns how long before the end of its period a warranty is renewed. A check that takes twice
+   * as long as expected still ends within half of the grace time. `modelMs` is what the entries
+   * once took.
    */
   leadMs(modelMs: number): number {
     const leadMs = 2 * Math.max(modelMs, this.#get(CHECK_MS)) - this.#graceMs / 2;
@@ -174,10 +175,10 @@ export class CheckGate {
     return Math.min(leadMs, (1 - RENEWAL_SHARE_MIN) * this.#periodMs);
   }
 
-  /** Whether the running checks will grant a lease if they match, and are worth waiting for. */
+  /** Whether the running checks will grant a warranty if they match, and are worth waiting for. */
   isAwaited(modelMs: number): boolean {
     const worth = this.#get(RUNNING_WORTH);
-    if (worth === 0 || worth + this.#get(MATCH_COUNT) < MATCHES_TO_LEASE) return false;
+    if (worth === 0 || worth + this.#get(MATCH_COUNT) < MATCHES_PER_WARRANTY) return false;
     // After three checks, a further one seems to cover only its own request.
     return this.#get(PASSED_NAME) >= 0 && this.hasFreeChecks &&
       this.#clock.nowMs() - this.#get(PROGRESS_AT) < Math.max(WAIT_MS_MIN, 2 * modelMs);
@@ -260,13 +261,15 @@ export class CheckGate {
     this.#set(CHECK_MS, checkMs);
   }
 
-  /** Counts the matches among a check's short answers. Returns whether they suffice for a lease. */
+  /**
+   * Counts the matches among a check's short answers. Returns whether they suffice for a warranty.
+   */
   countMatches(matchCount: number, worth: number, markedAtMs: number): boolean {
     if (this.#get(COUNTED_MARK) !== markedAtMs) this.#set(MATCH_COUNT, 0);
     this.#set(COUNTED_MARK, markedAtMs);
     this.#add(MATCH_COUNT, matchCount);
-    const suffices = this.#get(MATCH_COUNT) >= MATCHES_TO_LEASE;
-    // The last check runs until its lease is stored.
+    const suffices = this.#get(MATCH_COUNT) >= MATCHES_PER_WARRANTY;
+    // The last check runs until its warranty is stored.
     if (!suffices) this.#release(worth);
     return suffices;
   }

@@ -9,19 +9,19 @@ import type { VectorMarks } from "../versions/vector_marks.ts";
 import type { VersionParts } from "../versions/version_parts.ts";
 import type { AuditSchedule } from "./audit_schedule.ts";
 import type { CheckRecords } from "./check_records.ts";
-import type { LeaseClock } from "./lease_clock.ts";
+import type { WarrantyClock } from "./warranty_clock.ts";
 import type { Renewals } from "./renewals.ts";
 import type { Retention } from "./retention.ts";
 
 export interface CheckParts extends VersionParts {
   readonly versions: EntryVersions & { readonly marks: VectorMarks };
-  readonly clock: LeaseClock;
+  readonly clock: WarrantyClock;
   readonly retention: Retention;
   readonly renewals: Renewals;
   readonly records: CheckRecords;
   /** The words of check_gate.ts. */
   readonly gates: Float64Array;
-  /** The entries whose matches have been counted towards a lease. */
+  /** The entries whose matches have been counted towards a warranty. */
   readonly countedEntries: SharedSet;
   readonly audits: AuditSchedule;
   readonly budget: BufferBudget;
@@ -33,6 +33,6 @@ export interface CheckParts extends VersionParts {
 export interface CheckedRequest extends VersionedRequest {
   readonly api: Api;
   readonly isListed: boolean;
-  /** The age from which its entries need a lease, or 0. */
+  /** The age from which its entries need a warranty, or 0. */
   readonly revalidateMs: number;
 }

@@ -1,4 +1,4 @@
-// The format of the value that holds the lease of a subject. Its key ends in the checksum of a
+// The format of the value that holds the warranty of a subject. Its key ends in the checksum of a
 // model's name, and `:checks`.
 //
 //   "MFC3" · header (9 × f64) · each bound (2 × f64) · each period (4 × f64), all little-endian

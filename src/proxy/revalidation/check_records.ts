@@ -1,5 +1,5 @@
 // Reads and writes the records of check_record.ts, and keeps a worker's copy of each, so that a hit
-// under a lease needs no further read.
+// under a warranty needs no further read.
 import { HEAP } from "../store/cache_entry.ts";
 import type { EntryStore, ReadResult } from "../store/entry_store.ts";
 import type { CheckGate } from "./check_gate.ts";

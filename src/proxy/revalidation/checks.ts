@@ -1,5 +1,5 @@
-// Applies lease_rule.ts for one request: reads what is known about its subject, chooses the samples,
-// and stores what their comparison has shown. Its subclasses compare vectors and answers.
+// Applies warranty_rule.ts for one request: reads what is known about its subject, chooses the
+// samples, and stores what their comparison has shown. Its subclasses compare vectors and answers.
 import { remembered } from "../../bytes/memoized.ts";
 import { embeds } from "../apis/api.ts";
 import type { Presence } from "../messages/presence.ts";
@@ -8,18 +8,18 @@ import { HOLD_MS } from "../resources/proxy_limits.ts";
 import { checksumOf } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
 import { lapsedBefore, type StoredEntry } from "./check_coverage.ts";
-import { type CheckGate, MATCHES_TO_LEASE } from "./check_gate.ts";
+import { type CheckGate, MATCHES_PER_WARRANTY } from "./check_gate.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import { type CheckRecord, EMPTY_RECORD, NO_NOISE } from "./check_record.ts";
-import { Lease, type LeaseTerms } from "./lease.ts";
-import { SKEW_MS_MAX } from "./lease_clock.ts";
+import { Warranty, type WarrantyTerms } from "./warranty.ts";
+import { SKEW_MS_MAX } from "./warranty_clock.ts";
 import {
   type Circumstances,
   type GateState,
-  type LeaseState,
   type Plan,
   planChecks,
-} from "./lease_rule.ts";
+  type WarrantyState,
+} from "./warranty_rule.ts";
 import {
   type Departure,
   type Finding,
@@ -43,13 +43,13 @@ const NO_CALLS: GateState = {
 };
 
 export interface Choice<Entry> {
-  readonly state: LeaseState;
+  readonly state: WarrantyState;
   /** After a request has `waited` for the checks of others, it has to choose again. */
   readonly call: Plan<Entry>["call"] | "waited";
   readonly roles: Roles<Entry>;
   /** What the check that has begun at the gate is worth, or null if none has. */
   readonly worth: number | null;
-  /** Whether the call only asks for a lease, so that `stale-if-error` may cover its failure. */
+  /** Whether the call only asks for a warranty, so that `stale-if-error` may cover its failure. */
   readonly isOnlyCheck: boolean;
 }
 
@@ -77,13 +77,13 @@ const recordKeyOf = remembered((parameters: string, named: string): string =>
 );
 
 export abstract class Checks {
-  /** The record's key. Each name of a model has a lease of its own. */
+  /** The record's key. Each name of a model has a warranty of its own. */
   readonly key: string;
-  readonly #terms: LeaseTerms;
+  readonly #terms: WarrantyTerms;
   /** The record as it was read, with this request's own findings. */
   #record: CheckRecord | null;
   #hasRead: boolean = false;
-  #last: { record: CheckRecord; revision: unknown; lease: Lease } | null = null;
+  #last: { record: CheckRecord; revision: unknown; warranty: Warranty } | null = null;
 
   constructor(
     readonly parts: CheckParts,
@@ -105,24 +105,24 @@ export abstract class Checks {
     this.#record = parts.records.copyOf(this.key, gate);
   }
 
-  get lease(): Lease {
+  get warranty(): Warranty {
     const record = this.#record ?? EMPTY_RECORD;
     const { revision } = this.parts.versions.marks;
     if (this.#last?.record !== record || this.#last.revision !== revision) {
-      this.#last = { record, revision, lease: this.#leaseOf(this.marks, record) };
+      this.#last = { record, revision, warranty: this.#warrantyOf(this.marks, record) };
     }
-    return this.#last.lease;
+    return this.#last.warranty;
   }
 
   /** Whether the entries of these times are known to hit. If not, `choose()` finds out. */
   holds(timesMs: readonly number[]): boolean {
     if (this.#record === null) return false;
-    const { lease } = this;
+    const { warranty } = this;
     const latestMs = this.#latestMs;
     return timesMs.every((storedAtMs) => {
       const entry = { storedAtMs, size: 0 };
-      return storedAtMs >= lease.dayOldBeforeMs && storedAtMs <= latestMs &&
-        this.trusts(storedAtMs) && lease.vouchesFor(entry) && !lease.isExpiring(entry);
+      return storedAtMs >= warranty.dayOldBeforeMs && storedAtMs <= latestMs &&
+        this.trusts(storedAtMs) && warranty.vouchesFor(entry) && !warranty.isExpiring(entry);
     });
   }
 
@@ -132,11 +132,13 @@ export abstract class Checks {
     limits: ChoiceLimits,
   ): Promise<Choice<Entry>> {
     const { gate, modelMs } = this;
-    // Another node may have renewed the lease.
+    // Another node may have renewed the warranty.
     if (this.#record === null || !this.#hasRead && this.#plan(entries, limits).call !== "none") {
       await this.read();
     }
-    const lapsedWorth = this.lease.isRecent ? MATCHES_TO_LEASE : await this.worthOf(limits.whole);
+    const lapsedWorth = this.warranty.isRecent
+      ? MATCHES_PER_WARRANTY
+      : await this.worthOf(limits.whole);
     // Nothing is awaited between the plan and the gate, or all waiting requests would begin a check.
     const plan = this.#plan(entries, limits);
     const { state, call, retired, doubted, due } = plan;
@@ -151,9 +153,9 @@ export abstract class Checks {
       await this.#wait(limits.client);
       return { ...idle, call: "waited" };
     }
-    const dueWorth = state === "lapsed" ? lapsedWorth : MATCHES_TO_LEASE;
+    const dueWorth = state === "lapsed" ? lapsedWorth : MATCHES_PER_WARRANTY;
     const worth = maySample && due.length + doubted.length > 0
-      ? Math.min(MATCHES_TO_LEASE, due.length * dueWorth)
+      ? Math.min(MATCHES_PER_WARRANTY, due.length * dueWorth)
       : null;
     if (worth !== null) gate.begin(worth, modelMs);
     const roles = await this.sample(plan, entries, maySample ? "fewest" : "none");
@@ -161,22 +163,24 @@ export abstract class Checks {
     return { state, call, roles, worth, isOnlyCheck };
   }
 
-  /** Whether entries may stand in for a check that has failed, up to `staleMs` after their lease. */
+  /**
+   * Whether entries may stand in for a check that has failed, up to `staleMs` after their warranty.
+   */
   async allowsStale(entries: readonly StoredEntry[], staleMs: number): Promise<boolean> {
     const { parts: { versions, clock }, request } = this;
     if (staleMs === 0) return false;
     // Another request may have found a change meanwhile.
-    const { lease } = await this.read();
+    const { warranty } = await this.read();
     const sinceMs = Math.max(1, clock.nowMs() - staleMs - request.revalidateMs);
     return versions.isCurrent(request) &&
       entries.every((entry) =>
-        this.trusts(entry.storedAtMs) && lease.confirmedAtMs(entry, this.#latestMs) >= sinceMs
+        this.trusts(entry.storedAtMs) && warranty.confirmedAtMs(entry, this.#latestMs) >= sinceMs
       );
   }
 
   /** Returns whether to compare these young entries, to learn whether their model repeats itself. */
   async takeRepeat(entries: readonly StoredEntry[]): Promise<boolean> {
-    const { doubtedAtMs } = (await this.read()).lease.known;
+    const { doubtedAtMs } = (await this.read()).warranty.known;
     const { gate } = this;
     if (!gate.wantsRepeat || entries.some(({ storedAtMs }) => storedAtMs <= doubtedAtMs)) {
       return false;
@@ -208,7 +212,7 @@ export abstract class Checks {
 
   /** Whether an entry of this time is neither in doubt nor retired. */
   trusts(storedAtMs: number): boolean {
-    return stateOf(this.lease.known, storedAtMs) === "trusted";
+    return stateOf(this.warranty.known, storedAtMs) === "trusted";
   }
 
   /** Whether a sample's entry stays as it is, so that small changes of the model add up. */
@@ -224,8 +228,8 @@ export abstract class Checks {
 
   /** Whether an audit takes place that has drawn an entry of this time. Vectors may stay for a year. */
   allowsAudit(storedAtMs: number): boolean {
-    const { gate, lease } = this;
-    return storedAtMs < lease.dayOldBeforeMs || gate.takeAudit();
+    const { gate, warranty } = this;
+    return storedAtMs < warranty.dayOldBeforeMs || gate.takeAudit();
   }
 
   /** Whether a batch that calls the model anyway takes cached inputs along. */
@@ -249,7 +253,7 @@ export abstract class Checks {
     checks: Sampling,
   ): Promise<Roles<Entry>> {
     const { pacer, clock, audits: { random } } = this.parts;
-    const { known, renewedSinceMs } = this.lease;
+    const { known, renewedSinceMs } = this.warranty;
     const current = { ...known, coverage: lapsedBefore(known.coverage, renewedSinceMs) };
     return pacer.run(chooseSamples(current, plan, { checks, nowMs: clock.nowMs(), random }));
   }
@@ -258,17 +262,19 @@ export abstract class Checks {
     return EMPTY_RECORD;
   }
 
-  /** Returns how many matches an equal answer for an entry counts as, once the lease has lapsed. */
+  /**
+   * Returns how many matches an equal answer for an entry counts as, once the warranty has lapsed.
+   */
   protected worthOf(_whole: Reading | undefined): Promise<number> | number {
-    return MATCHES_TO_LEASE;
+    return MATCHES_PER_WARRANTY;
   }
 
-  /** Whether the checks that have just passed are all that the lease has needed. */
+  /** Whether the checks that have just passed are all that the warranty has needed. */
   protected get isGranted(): boolean {
     return true;
   }
 
-  /** Whether the entries in doubt still hit under their lease. */
+  /** Whether the entries in doubt still hit under their warranty. */
   protected get toleratesDoubt(): boolean {
     return false;
   }
@@ -283,13 +289,13 @@ export abstract class Checks {
   }
 
   /** Applies a rule. The result holds for this worker, and its marks for all, even if the store fails. */
-  protected async apply(rule: (lease: Lease) => Knowledge): Promise<void> {
+  protected async apply(rule: (warranty: Warranty) => Knowledge): Promise<void> {
     const { records, retention, sweep } = this.parts;
     const { api, model, revalidateMs } = this.request;
     this.#record = records.copyOf(this.key, this.gate) ?? this.#record;
-    const { lease } = this;
-    const before = lease.known;
-    const own = rule(lease);
+    const { warranty } = this;
+    const before = warranty.known;
+    const own = rule(warranty);
     if (own === before) return;
     this.#record = own;
     // A mismatch must be known at once. The end of a doubt depends on other requests' counts too.
@@ -300,7 +306,7 @@ export abstract class Checks {
       const { marks } = this;
       // A later mark cancels the findings.
       if (marks.markedAtMs !== own.markedAtMs) return this.knowledgeOf(marks, stored ?? own);
-      return stored === null ? own : rule(this.#leaseOf(before, stored));
+      return stored === null ? own : rule(this.#warrantyOf(before, stored));
     });
     await this.saveMarks(await sweep.limit(writing, HOLD_MS) ?? own);
   }
@@ -314,7 +320,7 @@ export abstract class Checks {
     );
     let findings: Finding[] = samples.map((sample) => ({ ...sample, verdict: "renamed" }));
     if (this.#record === null) await this.read();
-    if (isRenamed) await this.apply(withoutLease);
+    if (isRenamed) await this.apply(withoutWarranty);
     else findings = await this.judge(comparison, onDelay);
     if (!isCheck) return findings;
     const hasGranted = this.isGranted && samples.some(({ role }) => role === "check");
@@ -323,7 +329,7 @@ export abstract class Checks {
     return findings;
   }
 
-  /** Waits until the running checks have granted a lease, or are no longer expected to. */
+  /** Waits until the running checks have granted a warranty, or are no longer expected to. */
   async #wait(client: Presence): Promise<void> {
     const { gate } = this;
     const { countId } = gate;
@@ -336,7 +342,7 @@ export abstract class Checks {
 
   #plan<Entry extends StoredEntry>(entries: readonly Entry[], limits: ChoiceLimits): Plan<Entry> {
     const { ownCall, maySample, onlyIfCached } = limits;
-    return planChecks(this.lease, entries, {
+    return planChecks(this.warranty, entries, {
       ownCall: ownCall === "none" && (!maySample || onlyIfCached) ? "needed" : ownCall,
       latestMs: this.#latestMs,
       toleratesDoubt: this.toleratesDoubt,
@@ -349,20 +355,23 @@ export abstract class Checks {
     return latestDateMs(this.parts, this.request);
   }
 
-  /** A lease that is dated in the future has lapsed. */
-  #leaseOf(marks: Marks, record: CheckRecord): Lease {
+  /** A warranty that is dated in the future has lapsed. */
+  #warrantyOf(marks: Marks, record: CheckRecord): Warranty {
     const known = this.knowledgeOf(marks, record);
-    if (known.coverage.roundAtMs <= this.#latestMs) return new Lease(known, this.#terms);
-    return new Lease({ ...known, coverage: lapsedBefore(known.coverage, Infinity) }, this.#terms);
+    if (known.coverage.roundAtMs <= this.#latestMs) return new Warranty(known, this.#terms);
+    return new Warranty(
+      { ...known, coverage: lapsedBefore(known.coverage, Infinity) },
+      this.#terms,
+    );
   }
 }
 
-/** Returns the Unix time after which the date of an entry or a lease lies in the future. */
+/** Returns the Unix time after which the date of an entry or a warranty lies in the future. */
 export function latestDateMs({ clock }: CheckParts, { revalidateMs }: CheckedRequest): number {
   return revalidateMs === 0 ? Infinity : clock.nowMs() + SKEW_MS_MAX;
 }
 
-function withoutLease({ known }: Lease): Knowledge {
+function withoutWarranty({ known }: Warranty): Knowledge {
   if (known.coverage.roundAtMs === 0) return known;
   return { ...known, noise: NO_NOISE, coverage: lapsedBefore(known.coverage, Infinity) };
 }

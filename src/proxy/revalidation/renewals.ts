@@ -3,7 +3,7 @@ import { VECTOR_AGE_MS_MAX, VECTOR_TTL_MS } from "../../config/proxy_settings.ts
 import { PROXY_RENEWAL_MS_MIN } from "../../limits.ts";
 import type { Sweep } from "../resources/sweep.ts";
 import type { EntryStore } from "../store/entry_store.ts";
-import type { LeaseClock } from "./lease_clock.ts";
+import type { WarrantyClock } from "./warranty_clock.ts";
 
 /** While the store is slow, further keys are left to their next use. Each takes about 200 bytes. */
 const WAITING_KEYS_MAX = 65_536;
@@ -20,20 +20,20 @@ interface Checks {
 export class Renewals {
   readonly #store: EntryStore;
   readonly #sweep: Sweep;
-  readonly #clock: LeaseClock;
+  readonly #clock: WarrantyClock;
   /** The new expiry times, by key. */
   #waiting = new Map<string, number>();
   #running: Promise<void> | null = null;
   /** Tags of the keys that were tried, combined with the period. */
   readonly #attempts = new Int32Array(ATTEMPT_SLOTS);
 
-  constructor(store: EntryStore, sweep: Sweep, clock: LeaseClock) {
+  constructor(store: EntryStore, sweep: Sweep, clock: WarrantyClock) {
     this.#clock = clock;
     this.#store = store;
     this.#sweep = sweep;
   }
 
-  /** Notes an entry that is served. Only a vector under a lease is renewed. */
+  /** Notes an entry that is served. Only a vector under a warranty is renewed. */
   noteUse(checks: Checks, key: string, storedAtMs: number): void {
     if (checks.startedAtMs - storedAtMs < PROXY_RENEWAL_MS_MIN) return;
     if (this.#waiting.size < WAITING_KEYS_MAX && checks.renews(storedAtMs)) {

@@ -1,4 +1,4 @@
-// How long entries are kept, and from what age they need a lease.
+// How long entries are kept, and from what age they need a warranty.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { memoized } from "../../bytes/memoized.ts";
 import type { Config } from "../../config/config.ts";
@@ -41,7 +41,7 @@ export class Retention {
     });
   }
 
-  /** Returns the age from which a request's entries need a lease, or 0 if they never do. */
+  /** Returns the age from which a request's entries need a warranty, or 0 if they never do. */
   revalidateMs(kind: RequestKind, body: ParsedBody, directives: CacheDirectives): number {
     const hasChosenAge = this.hasChosenAge(kind.model, directives);
     if (!embeds(kind.api) && (hasChosenAge || isSampled(kind, body))) return 0;
@@ -54,7 +54,9 @@ export class Retention {
     return acceptsOldAnswer(directives) || this.#hasChosenTtl(model);
   }
 
-  /** Returns for how long after the end of its lease an entry may stand in for a failed check. */
+  /**
+   * Returns for how long after the end of its warranty an entry may stand in for a failed check.
+   */
   staleMs({ staleIfErrorS }: CacheDirectives): number {
     return staleIfErrorS === null ? this.#staleMs : staleIfErrorS * 1000;
   }
@@ -64,7 +66,7 @@ export class Retention {
     return this.#ttlMs ?? this.#ruleTtlMs(model) ?? (embeds(api) ? VECTOR_TTL_MS : ANSWER_TTL_MS);
   }
 
-  /** Whether use under a lease renews an entry's TTL. One that the user has set is absolute. */
+  /** Whether use under a warranty renews an entry's TTL. One that the user has set is absolute. */
   isRenewed(api: Api, model: string): boolean {
     return this.#revalidateMs !== 0 && embeds(api) && !this.#hasChosenTtl(model);
   }

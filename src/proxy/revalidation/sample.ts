@@ -1,5 +1,5 @@
-// The words and types for comparing cached entries with their model. The manual defines lease, check,
-// audit, doubt, retirement and noise. The code needs five more:
+// The words and types for comparing cached entries with their model. The manual defines warranty,
+// check, audit, doubt, retirement and noise. The code needs five more:
 //
 // scope     One model at one path, as one client's credentials see it.
 // subject   The entries of a scope that are judged together: vectors with one set of parameters, or
@@ -7,10 +7,10 @@
 // sample    A cached entry that is computed again, and compared.
 // mark      The time of a scope's last mismatch of vectors, or of its server's last update. Other
 //           calls that span it store nothing.
-// coverage  The old entries that a lease extends to, by their time and the size of their input.
+// coverage  The old entries that a warranty extends to, by their time and the size of their input.
 //           Its rounds, bounds and periods matter only to check_coverage.ts and the stored format.
 import type { Marks } from "../versions/vector_marks.ts";
-import type { LeaseTimes, StoredEntry } from "./check_coverage.ts";
+import type { StoredEntry, WarrantyTimes } from "./check_coverage.ts";
 import type { CheckRecord } from "./check_record.ts";
 import type { Retention } from "./retention.ts";
 import type { Difference } from "./vector_match.ts";
@@ -63,7 +63,7 @@ export interface Answer {
   readonly hasCompanions: boolean;
   /** The mark under which the call was sent. */
   readonly sentAfterMs: number;
-  readonly lease: LeaseTimes;
+  readonly warranty: WarrantyTimes;
   readonly nowMs: number;
 }
 

@@ -1,6 +1,6 @@
 // Chooses the cached entries that the model has to compute again.
 import { covers, SHORT_SIZE_MAX, type StoredEntry, withMatch } from "./check_coverage.ts";
-import type { Plan } from "./lease_rule.ts";
+import type { Plan } from "./warranty_rule.ts";
 import type { Knowledge, SampleRole } from "./sample.ts";
 import { MATCHES_TO_CLEAR } from "./vector_rule.ts";
 

@@ -10,7 +10,7 @@ export function isOutage(status: number): boolean {
 export function withStaleHint({ kind, message }: Pick<ProxyError, "kind" | "message">): ProxyError {
   return new ProxyError(
     kind,
-    `${message}; the cached answer has no lease, because the model has not confirmed it lately: ` +
-      "to serve it anyway, set or raise --proxy-stale-if-error",
+    `${message}; the cached answer has no warranty, because the model has not confirmed it ` +
+      "lately: to serve it anyway, set or raise --proxy-stale-if-error",
   );
 }

@@ -14,7 +14,9 @@ const REMEMBERED_MAX = 256;
 const parametersByHash = new Map<string, string>();
 const scopeKeyOf = remembered((model: string, id: string): string => prefixOf(model) + id);
 
-/** Returns the Unix time from which the request's entries need no lease, and are not in doubt. */
+/**
+ * Returns the Unix time from which the request's entries need no warranty, and are not in doubt.
+ */
 export function freshSinceMs(parts: CheckParts, request: CheckedRequest): number {
   const { api, version, revalidateMs } = request;
   if (revalidateMs === 0 && !embeds(api)) return 0;

@@ -6,7 +6,7 @@ import type { StoredEntry } from "./check_coverage.ts";
 import { type CheckRecord, EMPTY_RECORD } from "./check_record.ts";
 import { Checks, type Comparison } from "./checks.ts";
 import { convertRecord, FORMER_RECORD_BYTES_MAX } from "./former_checks.ts";
-import type { Plan } from "./lease_rule.ts";
+import type { Plan } from "./warranty_rule.ts";
 import { COMPANIONS_MIN, measureNoise, toleranceFor } from "./model_noise.ts";
 import type { Answer, ComparedSample, Finding, Knowledge } from "./sample.ts";
 import type { Roles, Sampling } from "./sample_choice.ts";
@@ -30,14 +30,14 @@ export class VectorChecks extends Checks {
     await pacer.forEach(samples, SAMPLES_PER_STEP, (sample, i) => {
       compared.push({ ...sample, ...differenceOf(sample.old.body, answers[i].body, format) });
     });
-    const { known } = this.lease;
+    const { known } = this.warranty;
     const hasCompanions = calls.inputs.count > COMPANIONS_MIN;
     const answer: Answer = {
       samples: compared,
       measured: null,
       hasCompanions,
       sentAfterMs: departure.markedAtMs,
-      lease: this.lease,
+      warranty: this.warranty,
       nowMs: this.parts.clock.nowMs(),
     };
     const [farthest] = compared.filter((it) => verdictOn(it, known, answer, retention) === null)
@@ -103,7 +103,7 @@ export class VectorChecks extends Checks {
     if (record !== null) return record;
     const value = await records.readValue(`${this.subject}:checks`, FORMER_RECORD_BYTES_MAX);
     if (value === null) return EMPTY_RECORD;
-    const { known, sinceMs } = this.lease;
+    const { known, sinceMs } = this.warranty;
     return knowledgeOf(known, convertRecord(value, sinceMs, known.markedAtMs));
   }
 

@@ -78,7 +78,7 @@ export function applyAnswer(
       retiredUntilMs: retires ? next.doubtedAtMs : next.retiredUntilMs,
       clearedUntilMs: clears ? next.doubtedAtMs : next.clearedUntilMs,
       noise: retires ? NO_NOISE : measured ?? noise,
-      coverage: withMatches(next, covering, answer.lease, answer.nowMs),
+      coverage: withMatches(next, covering, answer.warranty, answer.nowMs),
     },
   };
 }

@@ -96,7 +96,10 @@ export class VectorMarks {
     if (hasMark) await records.untilKnown();
   }
 
-  /** Ends the leases of all of these upstreams' entries, even young ones. Waits until all nodes know. */
+  /**
+   * Ends the warranties of all of these upstreams' entries, even young ones. Waits until all nodes
+   * know.
+   */
   async markUpstreams(bases: readonly string[]): Promise<void> {
     const { records, retentionMs } = this;
     await records.publish(bases.map((upstream) => {

@@ -61,7 +61,7 @@ export const MODEL_COUNTERS = {
     info: "model_calls_avoided", prometheus: "mayfly_proxy_avoided_model_calls_total" },
   extraCalls: { help: "Model calls beyond one per request, as for checks and audits. The calls saved are the avoided less the extra ones.",
     info: "model_calls_extra", prometheus: "mayfly_proxy_extra_model_calls_total" },
-  staleHits: { help: "Hits that `stale-if-error` has served without a lease, because the model failed.",
+  staleHits: { help: "Hits that `stale-if-error` has served without a warranty, because the model failed.",
     info: "stale_hits", prometheus: "mayfly_proxy_stale_hits_total" },
 } as const satisfies Record<string, MetricNames>;
 export type ModelCounter = keyof typeof MODEL_COUNTERS;

@@ -2,7 +2,7 @@
 // A real node whose link to NATS stalls under bulk data: other commands are answered meanwhile.
 import assert from "node:assert/strict";
 import { sleep } from "../../../src/runtime/sleep.ts";
-import { LEASE_MS } from "../../../src/limits.ts";
+import { MANDATE_MS } from "../../../src/limits.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { ShapedLink } from "../../support/faults/shaped_link.ts";
 import { needs } from "../../support/needs.ts";
@@ -36,7 +36,7 @@ Deno.test("bulk data on a stalled link", {
   }
 
   await test.step("a read of another key is answered while a large SET is held", async () => {
-    // Reads need the lease, which may end first on a busy machine.
+    // Reads need the mandate, which may end first on a busy machine.
     await until("a read has overtaken the SET", async () => {
       using reader = await connect(node.port, { timeoutMs: WAIT_MS });
       await ask(node, "DEL", "large");
@@ -46,7 +46,7 @@ Deno.test("bulk data on a stalled link", {
       let isSeen = false;
       const seeing = ask(node, "STRLEN", "large").finally(() => isSeen = true);
       const reading = reader.command("EXISTS", "key:1");
-      const early = await Promise.race([reading.then(plain), sleep(LEASE_MS)]);
+      const early = await Promise.race([reading.then(plain), sleep(MANDATE_MS)]);
       assert.equal(isSeen, false, "an uncommitted value was read");
       link.release();
       assert.deepEqual(await Promise.all([writing, seeing, reading.then(plain)]), [

@@ -59,7 +59,7 @@ Deno.test("a primary without its log serves hits until it answers CLUSTERDOWN", 
   };
   const [quorum, all, strong] = await Promise.all(["quorum", "all", "strong"].map(start));
   await cluster.nats.whileSuspended(async () => {
-    // Each of these requests takes as long as a lease.
+    // Each of these requests takes as long as a mandate.
     assert.equal((await outcomes(strong))[0], BYPASS);
     assert.equal((await outcomes(all))[0], BYPASS);
     const read = quorum.command("GET", "key").catch(() => "closed");

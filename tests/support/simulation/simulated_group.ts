@@ -19,7 +19,7 @@ import type { Renewal, StateActions } from "../../../src/cluster/replication/mem
 import { beginsHistory, compareProgress } from "../../../src/cluster/replication/log_history.ts";
 import { LogDriver } from "../../../src/cluster/replication/log_driver.ts";
 import { Membership } from "../../../src/cluster/replication/membership.ts";
-import { HEARTBEAT_MS, LEASE_MS } from "../../../src/limits.ts";
+import { HEARTBEAT_MS, MANDATE_MS } from "../../../src/limits.ts";
 import { FRAME_RECORDS } from "../../../src/wal/files/frame.ts";
 import { SimulatedGroupLog, type SimulatedLogLink } from "./simulated_group_log.ts";
 import { SimulatedTime } from "./simulated_time.ts";
@@ -204,7 +204,7 @@ export class SimulatedNode implements StateActions {
   }
 
   get canAnswer(): boolean {
-    return this.leads && this.nowMs < this.member.leaseEndsAtMs;
+    return this.leads && this.nowMs < this.member.mandateEndsAtMs;
   }
 
   /** Simulates a client's write. A primary accepts it even if it cannot reach the log. */
@@ -324,7 +324,7 @@ export class SimulatedNode implements StateActions {
       ...this.member.next,
       kind: FRAME_RECORDS,
       oldestMs: 0,
-      clockMs: this.group.time.nowMs + LEASE_MS,
+      clockMs: this.group.time.nowMs + MANDATE_MS,
     };
     let bytes = encodeEmpty(facts);
     if (sent.length > 0) {

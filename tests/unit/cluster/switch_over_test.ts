@@ -42,7 +42,7 @@ async function works(nodes: readonly LocalNode[]): Promise<void> {
 async function twoAtOnce(): Promise<void> {
   await using cluster = new LocalCluster();
   const nodes = await start(cluster, 3), [old, , last] = nodes;
-  // As by a reply that waits for a commit, when the lease is gone.
+  // As by a reply that waits for a commit, when the mandate is gone.
   cluster.carry = (heartbeat) => {
     if (isOffer(heartbeat) && isPrimary(old)) old.clusterState.ring!.mark();
     return heartbeat;

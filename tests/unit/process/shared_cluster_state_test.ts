@@ -1,4 +1,4 @@
-// The cluster state that a node's threads share: the lease across clock origins, and the group's
+// The cluster state that a node's threads share: the mandate across clock origins, and the group's
 // facts.
 import assert from "node:assert/strict";
 import {
@@ -6,35 +6,35 @@ import {
   hostAndPort,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { SharedLease } from "../../../src/process/shared_lease.ts";
+import { SharedMandate } from "../../../src/process/shared_mandate.ts";
 
-Deno.test("SharedLease ends no later than the cluster thread's lease", () => {
+Deno.test("SharedMandate ends no later than the cluster thread's mandate", () => {
   const clusterState = new SharedClusterState(createClusterMemory());
   let nowMs = 1000;
   // The worker's clock is 700 ms ahead.
-  const lease = new SharedLease(clusterState, () => nowMs + 700);
-  clusterState.leaseEndsAtMs = 3000;
-  lease.measure();
-  assert.equal(lease.isHeld, false, "the clocks have not been compared");
+  const mandate = new SharedMandate(clusterState, () => nowMs + 700);
+  clusterState.mandateEndsAtMs = 3000;
+  mandate.measure();
+  assert.equal(mandate.isHeld, false, "the clocks have not been compared");
   nowMs = 1040;
   clusterState.showClock(nowMs);
   nowMs = 2000;
-  lease.measure();
-  assert.equal(lease.isHeld, true);
+  mandate.measure();
+  assert.equal(mandate.isHeld, true);
   nowMs = 2959;
-  assert.equal(lease.isHeld, true);
+  assert.equal(mandate.isHeld, true);
   nowMs = 2960;
-  assert.equal(lease.isHeld, false, "what the answer took shortens the lease");
+  assert.equal(mandate.isHeld, false, "what the answer took shortens the mandate");
   // A quicker answer is a better one.
   clusterState.showClock(2960);
-  lease.measure();
+  mandate.measure();
   nowMs = 2961;
   clusterState.showClock(nowMs);
-  lease.measure();
+  mandate.measure();
   nowMs = 2998;
-  assert.equal(lease.isHeld, true);
+  assert.equal(mandate.isHeld, true);
   nowMs = 3000;
-  assert.equal(lease.isHeld, false);
+  assert.equal(mandate.isHeld, false);
 });
 
 Deno.test("SharedClusterState returns the published facts, and none before the first", () => {

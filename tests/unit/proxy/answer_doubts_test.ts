@@ -13,7 +13,7 @@ import {
   STREAM,
   Traffic,
   VECTORS,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 40);
 const [FIRST, SECOND] = ALL;
@@ -71,7 +71,7 @@ for (const kind of [CHAT, STREAM, RERANK, LISTED, ROWS, CLASSES]) {
     assert.equal((await t.ask([ALL[30]])).status, 503);
   });
 
-  Deno.test(`a model of ${kind.name} that never repeats itself gets a lease of one period`, async () => {
+  Deno.test(`a model of ${kind.name} that never repeats itself gets a warranty of one period`, async () => {
     using t = new Traffic(kind);
     t.noise = 1;
     await t.job(ALL);
@@ -173,7 +173,7 @@ Deno.test("a binary answer is not compared, but misses after an update of its se
   }
 });
 
-Deno.test("a check whose answer reports an error relays it, and grants no lease", async () => {
+Deno.test("a check whose answer reports an error relays it, and grants no warranty", async () => {
   const errors = [[CHAT, '{"error":"busy"}'], [STREAM, 'data: {"error":"busy"}\n\n']] as const;
   for (const [kind, broken] of errors) {
     using t = new Traffic(kind);

@@ -7,12 +7,12 @@ import {
   Traffic,
   VECTORS,
   weightsOf,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 40);
 
 for (const kind of [VECTORS, ROWS]) {
-  Deno.test(`a batch of ${kind.name} with a new input mixes no models, young or under a lease`, async () => {
+  Deno.test(`a batch of ${kind.name} with a new input mixes no models, young or under a warranty`, async () => {
     for (const pauseS of [1, 61]) {
       using t = await Traffic.warm(kind, ALL);
       await t.pause(pauseS);

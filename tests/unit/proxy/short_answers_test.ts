@@ -1,5 +1,5 @@
 // suite: long
-// The 32 matches that short answers and rows need for a lease.
+// The 32 matches that short answers and rows need for a warranty.
 import assert from "node:assert/strict";
 import {
   CHAT,
@@ -7,7 +7,7 @@ import {
   LETTER,
   ROWS,
   Traffic,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 100);
 
@@ -32,7 +32,7 @@ for (const kind of [LETTER, ROWS]) {
     }
   });
 
-  test("one match renews a lease that no pause has broken", async () => {
+  test("one match renews a warranty that no pause has broken", async () => {
     using t = await Traffic.warm(kind, ALL);
     await t.pause(40);
     await t.ask([ALL[0]]);
@@ -90,7 +90,7 @@ Deno.test("rows that concurrent batches check count once", async () => {
   assert.equal(t.sentCount, 22);
 });
 
-Deno.test("a large batch of rows gets its lease from one call", async () => {
+Deno.test("a large batch of rows gets its warranty from one call", async () => {
   using t = await Traffic.warm(ROWS, ALL);
   await t.pause(61);
   await t.ask(ALL);

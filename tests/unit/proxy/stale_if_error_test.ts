@@ -8,7 +8,7 @@ import {
   Traffic,
   VECTORS,
   weightsOf,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 40);
 const [FIRST, SECOND] = ALL;
@@ -36,10 +36,10 @@ for (const kind of KINDS) {
     }
   });
 
-  test("stale-if-error counts from the end of the first period, or of the lease", async () => {
-    for (const hasLease of [false, true]) {
+  test("stale-if-error counts from the end of the first period, or of the warranty", async () => {
+    for (const hasWarranty of [false, true]) {
       using t = await Traffic.warm(kind, ALL);
-      if (hasLease) await t.pause(7200).then(() => t.job(ALL));
+      if (hasWarranty) await t.pause(7200).then(() => t.job(ALL));
       t.model.status = 503;
       await t.pause(655);
       assert.equal((await t.ask([ALL[39]], STALE)).cache, "hit");

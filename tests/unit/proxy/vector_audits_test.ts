@@ -11,7 +11,7 @@ const [FIRST, RIGHT, WRONG] = texts(0, 3);
 /** The fewest old inputs with which a request waits for its audit. */
 const MANY = texts(10, 26).join(" ");
 const ALL_RIGHT = " 1".repeat(16);
-/** No lease lapses during these tests, so every call is an audit. */
+/** No warranty lapses during these tests, so every call is an audit. */
 const DAILY = ["--proxy-revalidate", "1d"];
 
 /** Returns a cache whose check has passed, and which audits every old vector. */

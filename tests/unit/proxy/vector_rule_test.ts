@@ -16,7 +16,7 @@ const NOW_MS = 2400 * HOUR_MS;
 const OLD_MS = NOW_MS - 48 * HOUR_MS;
 const MARK_MS = NOW_MS - 2 * HOUR_MS;
 const SETTINGS = { tolerance: 0.03, allowsForNoise: true };
-const LEASE = { sinceMs: NOW_MS - 60_000, recentSinceMs: NOW_MS - 80_000 };
+const WARRANTY = { sinceMs: NOW_MS - 60_000, recentSinceMs: NOW_MS - 80_000 };
 const TRUSTED: Knowledge = {
   ...EMPTY_RECORD,
   clearedUntilMs: 0,
@@ -41,7 +41,13 @@ function apply(
   rest: Partial<Answer> = {},
   settings = SETTINGS,
 ): ReturnType<typeof applyAnswer> {
-  const answer = { samples, measured: null, hasCompanions: true, lease: LEASE, nowMs: NOW_MS };
+  const answer = {
+    samples,
+    measured: null,
+    hasCompanions: true,
+    warranty: WARRANTY,
+    nowMs: NOW_MS,
+  };
   return applyAnswer(known, { ...answer, sentAfterMs: known.markedAtMs, ...rest }, settings);
 }
 

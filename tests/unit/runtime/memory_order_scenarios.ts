@@ -159,7 +159,7 @@ function floatCell(name: string, write: () => unknown, read: () => unknown): voi
 function floatCells(): void {
   const clusterState = new SharedClusterState(createClusterMemory()),
     ring = new Ring(createRingMemory(4096));
-  for (const name of ["leaseEndsAtMs", "expiryBoundMs"] as const) {
+  for (const name of ["mandateEndsAtMs", "expiryBoundMs"] as const) {
     floatCell(name, () => clusterState[name] = 1, () => clusterState[name]);
   }
   floatCell(

@@ -5,7 +5,7 @@ import {
   createClusterMemory,
   SharedClusterState,
 } from "../../../src/process/shared_cluster_state.ts";
-import { SharedLease } from "../../../src/process/shared_lease.ts";
+import { SharedMandate } from "../../../src/process/shared_mandate.ts";
 import { ReplyGate } from "../../../src/server/reply_gate.ts";
 import {
   CONSISTENCY_ALL,
@@ -17,19 +17,19 @@ import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 
 const SOME_BYTES = new Uint8Array(8), SOME_VIEW = new DataView(SOME_BYTES.buffer);
 
-/** A primary whose lease holds, and whose places in the ring are about to wrap. */
+/** A primary whose mandate holds, and whose places in the ring are about to wrap. */
 function createNode(usualLevel = CONSISTENCY_QUORUM) {
   const ring = new Ring(createRingMemory(4096, 2 ** 31 - 2));
   const clusterState = new SharedClusterState(createClusterMemory()),
-    lease = new SharedLease(clusterState, () => 0);
+    mandate = new SharedMandate(clusterState, () => 0);
   clusterState.everywhere = ring.synced;
-  lease.measure();
+  mandate.measure();
   clusterState.showClock(0);
-  lease.measure();
-  clusterState.leaseEndsAtMs = 1;
-  assert.ok(lease.isHeld);
+  mandate.measure();
+  clusterState.mandateEndsAtMs = 1;
+  assert.ok(mandate.isHeld);
   let published = 0;
-  const gate = new ReplyGate(ring, () => published, null, lease, usualLevel);
+  const gate = new ReplyGate(ring, () => published, null, mandate, usualLevel);
   const write = () => {
     assert.ok(ring.takeCredit(2));
     ring.append(SOME_BYTES, SOME_VIEW, 8, false);
@@ -65,7 +65,7 @@ Deno.test("ReplyGate holds a reply until the replication log satisfies the consi
   assert.ok(gate.isReached(forAll) && gate.isReached(again));
 });
 
-Deno.test("ReplyGate checks the replication log at STRONG, and after the lease has expired", () => {
+Deno.test("ReplyGate checks the replication log at STRONG, and after the mandate has expired", () => {
   const { ring, clusterState, gate } = createNode();
   const before = ring.tail;
   gate.begin();
@@ -74,7 +74,7 @@ Deno.test("ReplyGate checks the replication log at STRONG, and after the lease h
   assert.equal(gate.isReached(heldTo), false);
   ring.setSynced(heldTo);
   assert.equal(gate.judge(USUAL), null);
-  clusterState.leaseEndsAtMs = -1;
+  clusterState.mandateEndsAtMs = -1;
   assert.equal(gate.judge(USUAL), (heldTo + 1) | 0);
   assert.equal(gate.judge(asking(CONSISTENCY_ONE)), null);
 });

@@ -231,7 +231,7 @@ class NamedWorld extends VersionWorld {
     const { model } = this.s;
     const routeCount = this.pick([1, 3]);
     this.doubtInputsMax = routeCount;
-    // One match of a long answer grants a lease, so that the job can keep its cache.
+    // One match of a long answer grants a warranty, so that the job can keep its cache.
     model.padding = ".".repeat(200);
     model.namesVersion = true;
     model.labelOf = (weights, input) => `${+input < 1000 ? +input % routeCount : 0}-${weights}`;

@@ -1,5 +1,5 @@
 // suite: long
-// A primary renews its lease while its shards are locked, and imports large keys in slices.
+// A primary renews its mandate while its shards are locked, and imports large keys in slices.
 import assert from "node:assert/strict";
 import { slotOf } from "../../../../src/bytes/slots.ts";
 import { plain } from "../../../support/clients/resp_client.ts";
@@ -21,12 +21,12 @@ async function startGroups(cluster: LocalCluster, ...flags: string[]): Promise<L
   return nodes;
 }
 
-/** Locks all shards, as a script does, until the node has renewed its lease twice. */
+/** Locks all shards, as a script does, until the node has renewed its mandate twice. */
 async function lockForTwoRenewals({ path, clusterState }: LocalNode): Promise<void> {
   const store = new Store(path.memory);
   for (const shard of store.shards) store.lockWrite(shard);
-  const endsAtMs = clusterState.leaseEndsAtMs + 1000;
-  await until("the lease is renewed", () => clusterState.leaseEndsAtMs > endsAtMs);
+  const endsAtMs = clusterState.mandateEndsAtMs + 1000;
+  await until("the mandate is renewed", () => clusterState.mandateEndsAtMs > endsAtMs);
   for (const shard of store.shards) store.unlockWrite(shard);
 }
 

@@ -96,8 +96,8 @@ Deno.test("slot migration", OPTIONS, async (test) => {
     beforeRequest = async ({ type }) => {
       if (type !== "put") return;
       clock.advance(600);
-      const { leaseEndsAtMs } = clusterState;
-      await until("the next commit", () => clusterState.leaseEndsAtMs > leaseEndsAtMs);
+      const { mandateEndsAtMs } = clusterState;
+      await until("the next commit", () => clusterState.mandateEndsAtMs > mandateEndsAtMs);
       boundMs = clusterState.expiryBoundMs;
     };
     await move(first, second, slotsOf("brief"));

@@ -4,7 +4,7 @@ import {
   NodeRequests,
   type RequestOptions,
 } from "../../../../src/cluster/routing/node_requests.ts";
-import { LEASE_MS } from "../../../../src/limits.ts";
+import { MANDATE_MS } from "../../../../src/limits.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../../../src/process/node_inboxes.ts";
 import type { MessageListener } from "../../../../src/process/inbox_reader.ts";
 
@@ -72,11 +72,11 @@ Deno.test("each request waits for its own timeout, and the timer stops after the
   assert.equal(await later(), true);
 });
 
-Deno.test("a request to a replaced primary ends after the lease, and not before", async () => {
+Deno.test("a request to a replaced primary ends after the mandate, and not before", async () => {
   using worker = new Requester();
   const replaced = worker.ask({ timeoutMs: 60_000, isReplaced: () => true });
   const slow = worker.ask({ timeoutMs: 60_000, isReplaced: () => false });
-  worker.pass(LEASE_MS);
+  worker.pass(MANDATE_MS);
   assert.equal(await replaced(), false);
   worker.pass(100);
   assert.deepEqual([await replaced(), await slow()], [true, false]);

@@ -18,7 +18,7 @@ export interface Kind {
   readonly isVector?: true;
   /** Whether only a client's own request may be forwarded. */
   readonly isOwnOnly?: true;
-  /** Whether its answers are so short that a lease needs many matches. */
+  /** Whether its answers are so short that a warranty needs many matches. */
   readonly isShort?: true;
   readonly type?: string;
   answerOf(outputs: readonly Output[], model: string, callId: number): object | string;
@@ -193,7 +193,7 @@ export class Traffic extends VersionSimulation {
     return traffic;
   }
 
-  /** The matches that a lease needs after a pause. */
+  /** The matches that a warranty needs after a pause. */
   get matchCount(): number {
     return this.kind.isShort ? 32 : 1;
   }

@@ -1,5 +1,5 @@
 // suite: long
-// Who checks and who waits once a lease has lapsed, and how a slow model's lease is renewed.
+// Who checks and who waits once a warranty has lapsed, and how a slow model's warranty is renewed.
 import assert from "node:assert/strict";
 import {
   CHAT,
@@ -13,12 +13,12 @@ import {
   VECTOR,
   VECTORS,
   weightsOf,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 40);
 const MODEL_MS = 4000;
 
-/** Returns traffic whose model took 4 s for each entry, and whose lease has lapsed. */
+/** Returns traffic whose model took 4 s for each entry, and whose warranty has lapsed. */
 async function startLapsed(kind: Kind): Promise<Traffic> {
   const traffic = new Traffic(kind);
   traffic.random = () => 0.5;
@@ -37,7 +37,7 @@ for (const kind of [CHAT, LETTER, STREAM, ROWS, VECTORS, VECTOR]) {
   const test = (title: string, run: () => Promise<void>): void =>
     Deno.test(`${title}, for ${kind.name}`, run);
 
-  test("only the checks run that a lease needs, and the other requests then hit", async () => {
+  test("only the checks run that a warranty needs, and the other requests then hit", async () => {
     using t = await startLapsed(kind);
     const replies = await t.together(ALL);
     assert.equal(t.calls.length, t.matchCount);

@@ -1,15 +1,15 @@
-// A worker's view of the primary's lease.
+// A worker's view of the primary's mandate.
 //
 // Each thread's clock has its own origin, so this measures the offset to the cluster thread's clock.
-// Measurement error can only shorten the lease.
+// Measurement error can only shorten the mandate.
 import type { SharedClusterState } from "./shared_cluster_state.ts";
 
-export class SharedLease {
+export class SharedMandate {
   readonly #clusterState: SharedClusterState;
   readonly #nowMs: () => number;
   /**
    * This thread's clock minus the cluster thread's. It is −Infinity while unknown, so that the
-   * lease counts as expired.
+   * mandate counts as expired.
    */
   #clockOffsetMs = -Infinity;
   #asked = 0;
@@ -57,6 +57,6 @@ export class SharedLease {
   }
 
   get isHeld(): boolean {
-    return this.#nowMs() - this.#clockOffsetMs < this.#clusterState.leaseEndsAtMs;
+    return this.#nowMs() - this.#clockOffsetMs < this.#clusterState.mandateEndsAtMs;
   }
 }

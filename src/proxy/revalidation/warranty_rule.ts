@@ -1,23 +1,23 @@
-// The rule by which an old entry hits, for vectors, answers and rows: without a lease, a request gets
-// what the model says. A request's entries are in the first state that applies.
+// The rule by which an old entry hits, for vectors, answers and rows: without a warranty, a request
+// gets what the model says. A request's entries are in the first state that applies.
 //
-// state      the entries                                            their check
+// state      the entries                                              their check
 // -------------------------------------------------------------------------------------------------
-// wavering   are in a weak doubt, under an unsteady model's lease   runs in the background
-// doubted    are in doubt                                           blocks the request
-// expiring   have a lease that a slow model has to renew now        runs in the background
-// held       have a lease, or are in their first period             is not needed
-// rationed   lie outside a lease that has had three checks in       runs in the background, if hits
-//            this period, as in a job that runs newest first        have paid for it
-// grace      have just lost their lease, under steady traffic       runs in the background
-// uncovered  lie outside a lease that goes on                       blocks, and one match is enough
-// lapsed     have no lease                                          blocks, and may need many matches
+// wavering   are in a weak doubt, under an unsteady model's warranty  runs in the background
+// doubted    are in doubt                                             blocks the request
+// expiring   have a warranty that a slow model has to renew now       runs in the background
+// held       have a warranty, or are in their first period            is not needed
+// rationed   lie outside a warranty that has had three checks in      runs in the background, if
+//            this period, as in a job that runs newest first          hits have paid for it
+// grace      have just lost their warranty, under steady traffic      runs in the background
+// uncovered  lie outside a warranty that goes on                      blocks; one match is enough
+// lapsed     have no warranty                                         blocks; may need many matches
 //
 // A scope has one check in the background at a time. If the request needs a call anyway, its check
 // shares that call. Otherwise it may wait for the checks of others; see check_gate.ts.
 import type { StoredEntry } from "./check_coverage.ts";
 import type { CheckGate } from "./check_gate.ts";
-import type { Lease } from "./lease.ts";
+import type { Warranty } from "./warranty.ts";
 import { stateOf } from "./vector_rule.ts";
 
 const CHECK_BY_STATE = {
@@ -31,11 +31,11 @@ const CHECK_BY_STATE = {
   lapsed: "blocking",
 } as const;
 
-export type LeaseState = keyof typeof CHECK_BY_STATE;
+export type WarrantyState = keyof typeof CHECK_BY_STATE;
 
 /** The entries that cannot simply hit. */
 export interface Plan<Entry> {
-  readonly state: LeaseState;
+  readonly state: WarrantyState;
   readonly call: "none" | "background" | "blocking";
   readonly retired: readonly Entry[];
   readonly doubted: readonly Entry[];
@@ -60,20 +60,22 @@ export type GateState = Pick<
 >;
 
 export function planChecks<Entry extends StoredEntry>(
-  lease: Lease,
+  warranty: Warranty,
   entries: readonly Entry[],
   circumstances: Circumstances,
 ): Plan<Entry> {
   const { ownCall, latestMs, gate } = circumstances;
   const groups = Object.groupBy(
     entries,
-    ({ storedAtMs }) => storedAtMs > latestMs ? "retired" : stateOf(lease.known, storedAtMs),
+    ({ storedAtMs }) => storedAtMs > latestMs ? "retired" : stateOf(warranty.known, storedAtMs),
   );
   const { retired = [] } = groups;
-  const { doubted = [], trusted = [] } = lease.sinceMs > 0 ? groups : {};
-  const unleased = trusted.filter((entry) => !lease.vouchesFor(entry));
-  const due = unleased.length > 0 ? unleased : trusted.filter((entry) => lease.isExpiring(entry));
-  const state = leaseStateOf(lease, { doubted, unleased, due }, circumstances);
+  const { doubted = [], trusted = [] } = warranty.sinceMs > 0 ? groups : {};
+  const unvouched = trusted.filter((entry) => !warranty.vouchesFor(entry));
+  const due = unvouched.length > 0
+    ? unvouched
+    : trusted.filter((entry) => warranty.isExpiring(entry));
+  const state = warrantyStateOf(warranty, { doubted, unvouched, due }, circumstances);
   const hasCall = ownCall !== "none" || retired.length > 0;
   const check = isSpared(state, circumstances) ? "none" : CHECK_BY_STATE[state];
   if (check === "blocking" || check === "background" && hasCall) {
@@ -87,37 +89,37 @@ export function planChecks<Entry extends StoredEntry>(
 
 /** Whether these entries' model has been confirmed without a break, so that one match is enough. */
 export function isUnbroken(
-  lease: Lease,
+  warranty: Warranty,
   entries: readonly StoredEntry[],
   { isCounting }: Pick<GateState, "isCounting">,
 ): boolean {
   // An entry that a count has replaced says no more than it did then.
-  return lease.isRecent ||
-    !isCounting && entries.every((entry) => lease.vouchesFor(entry, lease.recentSinceMs));
+  return warranty.isRecent ||
+    !isCounting && entries.every((entry) => warranty.vouchesFor(entry, warranty.recentSinceMs));
 }
 
-function leaseStateOf(
-  lease: Lease,
-  { doubted, unleased, due }: Record<"doubted" | "unleased" | "due", readonly StoredEntry[]>,
+function warrantyStateOf(
+  warranty: Warranty,
+  { doubted, unvouched, due }: Record<"doubted" | "unvouched" | "due", readonly StoredEntry[]>,
   { gate, isNameConfirmed, toleratesDoubt }: Circumstances,
-): LeaseState {
+): WarrantyState {
   if (doubted.length > 0) {
-    return toleratesDoubt && lease.isValid && unleased.length === 0 ? "wavering" : "doubted";
+    return toleratesDoubt && warranty.isValid && unvouched.length === 0 ? "wavering" : "doubted";
   }
-  const isRenewable = gate.isSteady && isUnbroken(lease, due, gate);
-  if (unleased.length === 0) return due.length > 0 && isRenewable ? "expiring" : "held";
+  const isRenewable = gate.isSteady && isUnbroken(warranty, due, gate);
+  if (unvouched.length === 0) return due.length > 0 && isRenewable ? "expiring" : "held";
   // Each document may have parameters of its own, such as its title, and so be a subject by itself.
-  const unmarkedSinceMs = Math.max(lease.dayOldBeforeMs, lease.known.markedAtMs + 1);
-  const hasOthersLease = isNameConfirmed && due.every((it) => it.storedAtMs >= unmarkedSinceMs);
-  if (!gate.hasFreeChecks && (lease.isValid || hasOthersLease)) return "rationed";
-  const wasLeased = !gate.hasFreeChecks && lease.isRecent ||
-    due.every((entry) => lease.vouchesFor(entry, lease.recentSinceMs));
-  if (wasLeased && isRenewable) return "grace";
-  return isUnbroken(lease, due, gate) ? "uncovered" : "lapsed";
+  const unmarkedSinceMs = Math.max(warranty.dayOldBeforeMs, warranty.known.markedAtMs + 1);
+  const hasOthersWarranty = isNameConfirmed && due.every((it) => it.storedAtMs >= unmarkedSinceMs);
+  if (!gate.hasFreeChecks && (warranty.isValid || hasOthersWarranty)) return "rationed";
+  const hadWarranty = !gate.hasFreeChecks && warranty.isRecent ||
+    due.every((entry) => warranty.vouchesFor(entry, warranty.recentSinceMs));
+  if (hadWarranty && isRenewable) return "grace";
+  return isUnbroken(warranty, due, gate) ? "uncovered" : "lapsed";
 }
 
 /** Whether a check is left out that the entries can do without. */
-function isSpared(state: LeaseState, { ownCall, gate }: Circumstances): boolean {
+function isSpared(state: WarrantyState, { ownCall, gate }: Circumstances): boolean {
   // After the model's answer, another call would be one more than a direct connection makes.
   if (ownCall === "made") return state === "expiring" || state === "rationed";
   return state === "rationed" && !gate.isPaid;

@@ -1,19 +1,21 @@
-// A subject's lease as one request sees it: its age, and the entries that it extends to.
+// A subject's warranty as one request sees it: its age, and the entries that it extends to.
 //
 //   granted                renewal is due       period ends    grace time ends
 //   ├──────────────────────┼────────────────────┼──────────────┤
 //                          └──── lead time ─────┘
 //
-// An entry's first period counts like a lease that was granted when it was stored.
+// An entry's first period counts like a warranty that was granted when it was stored.
 import { VECTOR_REVALIDATE_MS } from "../../config/proxy_settings.ts";
 import { covers, type StoredEntry } from "./check_coverage.ts";
 import { graceMsOf } from "./check_gate.ts";
 import type { Knowledge } from "./sample.ts";
 
-export interface LeaseTerms {
-  /** The Unix time of the request. It is fixed, so that a lease does not lapse during a slow one. */
+export interface WarrantyTerms {
+  /**
+   * The Unix time of the request. It is fixed, so that a warranty does not lapse during a slow one.
+   */
   readonly nowMs: number;
-  /** 0 if entries need no lease. */
+  /** 0 if entries need no warranty. */
   readonly periodMs: number;
   readonly leadMs: number;
   /** When the last pause in requests has ended. */
@@ -21,17 +23,19 @@ export interface LeaseTerms {
   readonly hasVectors: boolean;
 }
 
-export class Lease {
-  /** Entries that were stored earlier are old, and a lease that was granted earlier has ended. */
+export class Warranty {
+  /**
+   * Entries that were stored earlier are old, and a warranty that was granted earlier has ended.
+   */
   readonly sinceMs: number;
   /** The same with the grace time, which no pause in requests outlasts. */
   readonly recentSinceMs: number;
-  /** A lease that was granted earlier is due for renewal. */
+  /** A warranty that was granted earlier is due for renewal. */
   readonly renewedSinceMs: number;
   /** The time before which vectors are over a day old, or 0 for answers. */
   readonly dayOldBeforeMs: number;
 
-  constructor(readonly known: Knowledge, terms: LeaseTerms) {
+  constructor(readonly known: Knowledge, terms: WarrantyTerms) {
     const { nowMs, periodMs, leadMs, resumedAtMs, hasVectors } = terms;
     const unbrokenSinceMs = Math.max(nowMs - graceMsOf(periodMs), Math.min(nowMs, resumedAtMs));
     this.sinceMs = periodMs > 0 ? nowMs - periodMs : 0;
@@ -49,17 +53,20 @@ export class Lease {
     return this.#isGrantedSince(this.recentSinceMs);
   }
 
-  /** Whether an entry was stored from this time on, or is covered by a lease that was granted since. */
+  /**
+   * Whether an entry was stored from this time on, or is covered by a warranty that was granted
+   * since.
+   */
   vouchesFor(entry: StoredEntry, sinceMs: number = this.sinceMs): boolean {
     const { coverage, markedAtMs } = this.known;
     if (entry.storedAtMs >= sinceMs && entry.storedAtMs > markedAtMs) return true;
     return coverage.roundAtMs >= sinceMs && this.#covers(entry);
   }
 
-  /** Whether a check of an entry that still hits should renew its lease, or get its first. */
+  /** Whether a check of an entry that still hits should renew its warranty, or get its first. */
   isExpiring(entry: StoredEntry): boolean {
     if (this.renewedSinceMs === this.sinceMs) return false;
-    // An entry that is younger than the lease cannot renew it.
+    // An entry that is younger than the warranty cannot renew it.
     return !this.vouchesFor(entry, this.renewedSinceMs) && (!this.isValid || this.#covers(entry));
   }
 

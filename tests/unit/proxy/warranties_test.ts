@@ -1,5 +1,5 @@
 // suite: long
-// The lease under which old entries hit, for each kind of entry, on a simulated clock.
+// The warranty under which old entries hit, for each kind of entry, on a simulated clock.
 import assert from "node:assert/strict";
 import {
   CHAT,
@@ -11,7 +11,7 @@ import {
   Traffic,
   VECTOR,
   weightsOf,
-} from "../../support/proxy/simulation/leased_traffic.ts";
+} from "../../support/proxy/simulation/warranty_traffic.ts";
 
 const ALL = inputs(0, 40);
 const [FIRST, SECOND] = ALL;
@@ -59,7 +59,7 @@ for (const kind of KINDS) {
     }
   });
 
-  test("steady traffic renews its lease in the background", async () => {
+  test("steady traffic renews its warranty in the background", async () => {
     using t = await startWarm(kind);
     await t.pause(61);
     await t.job(ALL);
@@ -127,7 +127,7 @@ for (const kind of KINDS) {
     }
   });
 
-  test("a lease and entries that are dated in the future have lapsed", async () => {
+  test("a warranty and entries that are dated in the future have lapsed", async () => {
     for (const pauseS of [0, 7200]) {
       using t = await startWarm(kind);
       await t.pause(pauseS);
@@ -150,7 +150,7 @@ for (const kind of KINDS) {
     }
   });
 
-  test("only the name that a fresh answer contradicts loses its lease", async () => {
+  test("only the name that a fresh answer contradicts loses its warranty", async () => {
     using t = await startWarm(kind);
     const others = inputs(100, 104);
     t.nameOf = () => "fallback";
@@ -166,7 +166,7 @@ for (const kind of KINDS) {
     assert.deepEqual(t.log.filter((line) => /doubt|retired/.test(line)), []);
   });
 
-  test("a router's models each get a lease", async () => {
+  test("a router's models each get a warranty", async () => {
     using t = new Traffic(kind);
     t.random = () => 0.5;
     t.nameOf = (input) => `m${Number(input.slice(1)) % 2}`;
@@ -177,7 +177,7 @@ for (const kind of KINDS) {
     assert.equal(t.calls.length, 2 * t.matchCount);
   });
 
-  test("an update of the server's weights ends even the youngest lease", async () => {
+  test("an update of the server's weights ends even the youngest warranty", async () => {
     for (
       const path of [
         "/update_weights_from_disk",
@@ -326,7 +326,7 @@ Deno.test("vectors that each have parameters of their own share three checks", a
   assert.deepEqual(weightsOf(await job()), [2]);
 });
 
-Deno.test("entries that are stored under a lease need no check of their own", async () => {
+Deno.test("entries that are stored under a warranty need no check of their own", async () => {
   using t = await startWarm(CHAT);
   await t.pause(7200);
   await t.job(ALL);

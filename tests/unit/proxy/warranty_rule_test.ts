@@ -1,10 +1,10 @@
-// The states of a lease, on a clock that the test sets.
+// The states of a warranty, on a clock that the test sets.
 import assert from "node:assert/strict";
 import { NO_COVERAGE, withMatch } from "../../../src/proxy/revalidation/check_coverage.ts";
-import { CheckGate, MATCHES_TO_LEASE } from "../../../src/proxy/revalidation/check_gate.ts";
+import { CheckGate, MATCHES_PER_WARRANTY } from "../../../src/proxy/revalidation/check_gate.ts";
 import { EMPTY_RECORD } from "../../../src/proxy/revalidation/check_record.ts";
-import { Lease } from "../../../src/proxy/revalidation/lease.ts";
-import { planChecks } from "../../../src/proxy/revalidation/lease_rule.ts";
+import { Warranty } from "../../../src/proxy/revalidation/warranty.ts";
+import { planChecks } from "../../../src/proxy/revalidation/warranty_rule.ts";
 
 const PERIOD_MS = 60_000;
 const GRANTED_AT_MS = 1e9;
@@ -12,7 +12,7 @@ const COVERED = { storedAtMs: GRANTED_AT_MS - 1e6, size: 0 };
 const OLDER = { storedAtMs: COVERED.storedAtMs - 1, size: 0 };
 
 interface Situation {
-  /** The seconds since the lease was granted. */
+  /** The seconds since the warranty was granted. */
   readonly atS: number;
   /** The same for the last hit. */
   readonly hitAtS: number;
@@ -30,11 +30,11 @@ function planOf(situation: Situation): string {
     new CheckGate(words, { id: "", words: [1, 1] }, PERIOD_MS, {
       nowMs: () => GRANTED_AT_MS + 1000 * seconds,
     });
-  for (let i = 0; i < passedCount; i++) gateAt(0).pass("m", MATCHES_TO_LEASE, true);
+  for (let i = 0; i < passedCount; i++) gateAt(0).pass("m", MATCHES_PER_WARRANTY, true);
   gateAt(0).noteHit(100, false);
   gateAt(hitAtS).noteHit(1, false);
   const gate = gateAt(atS);
-  const lease = new Lease({
+  const warranty = new Warranty({
     ...EMPTY_RECORD,
     doubtedAtMs: situation.isDoubted ? GRANTED_AT_MS : 0,
     clearedUntilMs: 0,
@@ -47,7 +47,7 @@ function planOf(situation: Situation): string {
     resumedAtMs: gate.resumedAtMs,
     hasVectors: false,
   });
-  const { state, call } = planChecks(lease, [entry], {
+  const { state, call } = planChecks(warranty, [entry], {
     ownCall: "none",
     latestMs: Infinity,
     toleratesDoubt: situation.toleratesDoubt ?? false,
@@ -57,7 +57,7 @@ function planOf(situation: Situation): string {
   return `${state} ${call}`;
 }
 
-Deno.test("planChecks() names the state of a lease, and the check that it needs", () => {
+Deno.test("planChecks() names the state of a warranty, and the check that it needs", () => {
   const table: [Situation, string][] = [
     [{ atS: 59, hitAtS: 58 }, "held none"],
     [{ atS: 45, hitAtS: 44, modelMs: 12_000 }, "held none"],

@@ -1,5 +1,6 @@
 // suite: long
-// The leases of answers on real servers: with several workers, streams, departures and a cluster.
+// The warranties of answers on real servers: with several workers, streams, departures and a
+// cluster.
 import assert from "node:assert/strict";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -21,15 +22,15 @@ import { ServerClock } from "../../support/servers/server_clock.ts";
 
 const HOUR_MS = 3_600_000;
 const PROMPTS = Array.from({ length: 40 }, (_, i) => `prompt ${i}`);
-/** It makes an answer so long that one match grants a lease. */
+/** It makes an answer so long that one match grants a warranty. */
 const LONG = " and so on".repeat(20);
 
-Deno.test("old answers hit only under a lease, on all workers", async (t) => {
+Deno.test("old answers hit only under a warranty, on all workers", async (t) => {
   using clock = new ServerClock();
   await using setup = await startProxy({ clock, flags: [...NO_AUDITS] });
   const { model, proxy } = setup;
   let stepCount = 0;
-  /** Each step has a model of its own, so that none inherits another's lease. */
+  /** Each step has a model of its own, so that none inherits another's warranty. */
   const requestOf = (prompt: string, stream: boolean = false): object =>
     chat(prompt, { model: `m${stepCount}`, stream });
   const askAll = (stream: boolean = false): Promise<Received[]> =>
@@ -101,22 +102,26 @@ Deno.test("old answers hit only under a lease, on all workers", async (t) => {
   });
 });
 
-Deno.test("a cluster's nodes share a lease, and the end of one", needs("nats-server"), async () => {
-  await using model = await MockModel.start();
-  await using group = await NodeGroup.start();
-  const flags = [...proxyFlags(model.url), ...NO_AUDITS, "--cluster-forward", "yes"];
-  const [first, second] = await Promise.all((await group.addPair(...flags)).map(ProxyClient.of));
-  const ask = (proxy: ProxyClient, prompt: string): Promise<Received> =>
-    proxy.post(CHAT, chat(prompt));
-  model.wordsOf = () => ["old", LONG];
-  for (const prompt of PROMPTS) await ask(first, prompt);
-  await second.post("/update_weights_from_disk", {});
-  assert.match((await ask(first, PROMPTS[0])).cache, /^fwd=miss/);
-  const hasLease = async (): Promise<boolean> =>
-    (await first.command("KEYS", "proxy:*:checks") as string[]).length === 1;
-  await until("the lease is stored", hasLease);
-  assert.equal((await ask(second, PROMPTS[1])).cache, "hit");
-  model.wordsOf = () => ["new"];
-  await first.post("/update_weights_from_disk", {});
-  for (const prompt of PROMPTS) assert.match((await ask(second, prompt)).text, /"new"/);
-});
+Deno.test(
+  "a cluster's nodes share a warranty, and the end of one",
+  needs("nats-server"),
+  async () => {
+    await using model = await MockModel.start();
+    await using group = await NodeGroup.start();
+    const flags = [...proxyFlags(model.url), ...NO_AUDITS, "--cluster-forward", "yes"];
+    const [first, second] = await Promise.all((await group.addPair(...flags)).map(ProxyClient.of));
+    const ask = (proxy: ProxyClient, prompt: string): Promise<Received> =>
+      proxy.post(CHAT, chat(prompt));
+    model.wordsOf = () => ["old", LONG];
+    for (const prompt of PROMPTS) await ask(first, prompt);
+    await second.post("/update_weights_from_disk", {});
+    assert.match((await ask(first, PROMPTS[0])).cache, /^fwd=miss/);
+    const hasWarranty = async (): Promise<boolean> =>
+      (await first.command("KEYS", "proxy:*:checks") as string[]).length === 1;
+    await until("the warranty is stored", hasWarranty);
+    assert.equal((await ask(second, PROMPTS[1])).cache, "hit");
+    model.wordsOf = () => ["new"];
+    await first.post("/update_weights_from_disk", {});
+    for (const prompt of PROMPTS) assert.match((await ask(second, prompt)).text, /"new"/);
+  },
+);
