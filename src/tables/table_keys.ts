@@ -11,9 +11,17 @@ export const TABLE_NAME_RULE: string =
   `a table's name has 1 to ${TABLE_NAME_LENGTH_MAX} letters, digits, _, . or -`;
 export const VERSION_ID_LENGTH = 16;
 export const VERSION_ID: RegExp = new RegExp(`^[\\da-f]{${VERSION_ID_LENGTH}}$`);
-const TAGGED_KEY = new RegExp(
-  `^${TABLE_PREFIX}([\\w.-]+):(?:([\\da-f]{${VERSION_ID_LENGTH}}):)?\\{\\1\\}$`,
+const TABLE_KEY = new RegExp(
+  `^${TABLE_PREFIX}([\\w.-]+):(?:\\{\\1\\}|([\\da-f]{${VERSION_ID_LENGTH}}):(?:\\{\\1\\}|(0|[1-9]\\d*)))$`,
 );
+
+export interface TableKey {
+  readonly name: string;
+  /** The version's ID, unless it is the manifest. */
+  readonly id: string | undefined;
+  /** The number of a page. */
+  readonly page: number | undefined;
+}
 
 export function prefixOf(name: string): string {
   return `${TABLE_PREFIX}${name}:`;
@@ -31,10 +39,10 @@ export function schemaKey(name: string, id: string): string {
   return `${pagePrefix(name, id)}{${name}}`;
 }
 
-/** Returns the table and the version's ID in the key of a schema, or only the table for a manifest. */
-export function parseTaggedKey(key: string): { name: string; id: string | undefined } | null {
-  const [, name, id] = TAGGED_KEY.exec(key) ?? [];
-  return name === undefined ? null : { name, id };
+/** Returns null for a key that is no manifest, schema or page. */
+export function parseTableKey(key: string): TableKey | null {
+  const [, name, id, page] = TABLE_KEY.exec(key) ?? [];
+  return name === undefined ? null : { name, id, page: page === undefined ? page : Number(page) };
 }
 
 export function randomId(): string {

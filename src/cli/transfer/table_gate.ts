@@ -2,6 +2,7 @@
 // other keys are stored, and then stores those of the whole tables.
 import { isTableKey } from "../../config/table_prefix.ts";
 import { TABLES_LEVEL } from "../../process/format_levels.ts";
+import { parseTableKey } from "../../tables/table_keys.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
 import type { KeyChoice } from "./file_source.ts";
@@ -9,7 +10,7 @@ import { addCommand } from "./import_commands.ts";
 import type { LargeKey, StoreBatch } from "./import_source.ts";
 import { textOf } from "./log_reader.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
-import { manifestNameOf, stringIn, TableInventory, tableNameOf } from "./table_inventory.ts";
+import { manifestNameOf, stringIn, TableInventory } from "./table_inventory.ts";
 
 const LOW_LEVEL = `tables need format level ${TABLES_LEVEL}: upgrade every node of the target, ` +
   `and run mayfly cluster set-format ${TABLES_LEVEL}`;
@@ -36,8 +37,8 @@ export class TableGate {
     this.#primaries = primaries;
     this.#skipped = skipped;
     skipped.onKey = (key: string): void => {
-      const name = tableNameOf(key);
-      if (name !== null) this.#rejected.add(name);
+      const parts = parseTableKey(key);
+      if (parts !== null) this.#rejected.add(parts.name);
     };
   }
 

@@ -5,16 +5,12 @@
 // keys that its manifest names has a whole table. A page without its schema could never be freed.
 import { grown } from "../../bytes/grown_array.ts";
 import { latin1 } from "../../bytes/latin1.ts";
-import { isTableKey, TABLE_PREFIX } from "../../config/table_prefix.ts";
+import { isTableKey } from "../../config/table_prefix.ts";
 import { readPayload } from "../../rdb/payload.ts";
 import { type Manifest, PAGES_MAX, parseManifest } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { pagePrefix, schemaKey, VERSION_ID_LENGTH } from "../../tables/table_keys.ts";
+import { pagePrefix, parseTableKey, schemaKey, type TableKey } from "../../tables/table_keys.ts";
 
-/** Captures the name, the version's ID unless it is a manifest, and the number of a page. */
-const TABLE_KEY = new RegExp(
-  `^${TABLE_PREFIX}([\\w.-]+):(?:\\{\\1\\}|([\\da-f]{${VERSION_ID_LENGTH}}):(?:\\{\\1\\}|(0|[1-9]\\d*)))$`,
-);
 const UNPACKED_BYTES_MAX = 2 ** 20;
 const encoder = new TextEncoder();
 
@@ -45,13 +41,8 @@ export interface PartialTable {
 
 /** Returns the name of the table whose manifest has this key, or null. */
 export function manifestNameOf(key: Uint8Array): string | null {
-  const [, name = null, id] = partsOf(key) ?? [];
+  const { name = null, id } = partsOf(key) ?? {};
   return id === undefined ? name : null;
-}
-
-/** Returns the name of the table that a key belongs to, or null. */
-export function tableNameOf(key: string): string | null {
-  return TABLE_KEY.exec(key)?.[1] ?? null;
 }
 
 /** Returns the short string in a DUMP payload, or null. */
@@ -114,12 +105,12 @@ export class TableInventory {
   }
 
   #change(database: number, key: Uint8Array, read: (() => Uint8Array | null) | null): void {
-    const [, name, id, page] = partsOf(key) ?? [];
-    if (name === undefined || Number(page) >= PAGES_MAX) return;
+    const { name, id, page } = partsOf(key) ?? {};
+    if (name === undefined || (page ?? 0) >= PAGES_MAX) return;
     const table = this.#tableOf(database, name);
     if (id === undefined) table.manifest = manifestIn(read?.() ?? null, name);
     else if (page === undefined) versionOf(table, id).hasSchema = read !== null;
-    else setPage(versionOf(table, id), Number(page), read === null ? 0 : 1);
+    else setPage(versionOf(table, id), page, read === null ? 0 : 1);
   }
 
   #tableOf(database: number, name: string): TableKeys {
@@ -128,8 +119,8 @@ export class TableInventory {
   }
 }
 
-function partsOf(key: Uint8Array): (string | undefined)[] | null {
-  return isTableKey(key, 0, key.length) ? TABLE_KEY.exec(latin1(key)) : null;
+function partsOf(key: Uint8Array): TableKey | null {
+  return isTableKey(key, 0, key.length) ? parseTableKey(latin1(key)) : null;
 }
 
 function manifestIn(bytes: Uint8Array | null, name: string): Manifest | null {

@@ -10,7 +10,7 @@ import {
   slotOfRecord,
   type Store,
 } from "../../store/store.ts";
-import { parseTaggedKey, TABLE_NAME } from "../../tables/table_keys.ts";
+import { parseTableKey, TABLE_NAME } from "../../tables/table_keys.ts";
 
 const CHAINS_PER_STEP = 64;
 
@@ -54,7 +54,7 @@ export class ManifestKeys {
       const key = store.copyKey(shard, ref);
       const { view, start, end } = key;
       const text = latin1(new Uint8Array(view.buffer, view.byteOffset + start, end - start));
-      const { name, id } = parseTaggedKey(text) ?? {};
+      const { name, id } = parseTableKey(text) ?? {};
       if (name === undefined || id !== undefined || !TABLE_NAME.test(name)) return;
       found.set(`${key.database} ${name}`, { name, key, slot: slotOfRecord(shard, ref) });
     };
