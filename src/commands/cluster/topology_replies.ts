@@ -29,9 +29,10 @@ const CLUSTER_DOWN = "CLUSTERDOWN The cluster is down";
  * slots of a group that has no live node are omitted after SETTLING_MS_MAX; see `heartbeats.ts`.
  */
 export function replySlots({ reply }: CommandContext, facts: GroupFacts): void {
-  const { groups, isSettling } = facts;
-  const isServed = groups.some((group) => group.slots.length > 0 && hasPrimary(group));
-  if (isSettling === true || !isServed) return reply.error(CLUSTER_DOWN);
+  const isServed = facts.groups.some((group) => group.slots.length > 0 && hasPrimary(group));
+  const groups = facts.groups.filter((group) => hasPrimary(group) || isReplacingPrimary(group));
+  const hasHoles = facts.isSettling === true && countSlots(groups) < SLOTS;
+  if (hasHoles || !isServed) return reply.error(CLUSTER_DOWN);
   if (reply.createBuffered === undefined) return writeSlots(reply, groups);
   const version = reply.isResp3 ? 3 : 2, cache = ENCODED_SLOTS[version];
   let bytes = cache.get(facts);
@@ -46,7 +47,7 @@ export function replySlots({ reply }: CommandContext, facts: GroupFacts): void {
 }
 
 function writeSlots(reply: CommandContext["reply"], groups: readonly GroupOfSlots[]): void {
-  const ranges = groups.filter(hasPrimary)
+  const ranges = groups
     .flatMap((group) => group.slots.map((range) => ({ range, members: servingNodes(group) })))
     .sort((a, b) => a.range[0] - b.range[0]);
   reply.array(ranges.length);
@@ -94,9 +95,8 @@ export function replyFailureReports(c: CommandContext, facts: GroupFacts): void 
 
 export function replyInfo(c: CommandContext, { groups, epoch }: GroupFacts): void {
   const { reply, services } = c;
-  const count = (some: readonly GroupOfSlots[]) =>
-    some.reduce((sum, { slots }) => sum + slotCount(slots), 0);
-  const assigned = count(groups), served = count(groups.filter(hasPrimary));
+  const assigned = countSlots(groups);
+  const served = countSlots(groups.filter(hasPrimary));
   const members = groups.flatMap(({ members }) => members);
   reply.verbatim(
     [
@@ -147,10 +147,24 @@ function hasPrimary({ members }: GroupOfSlots): boolean {
   return members.some(isLeading);
 }
 
+/**
+ * Whether the primary has fallen silent, and a live node is about to take over. As in Redis, the
+ * slot map names the silent node until then, so that clients can still reach the other groups.
+ */
+function isReplacingPrimary({ members, lastPrimary }: GroupOfSlots): boolean {
+  const live = members.filter(({ health }) => health === "alive");
+  return lastPrimary !== undefined && live.length > 0 &&
+    live.every(({ address }) => address !== lastPrimary.address);
+}
+
+function countSlots(groups: readonly GroupOfSlots[]): number {
+  return slotCount(groups.flatMap(({ slots }) => slots));
+}
+
 /** The primary, then the live replicas. */
-function servingNodes({ members }: GroupOfSlots): readonly MemberFacts[] {
+function servingNodes({ members, lastPrimary }: GroupOfSlots): readonly MemberFacts[] {
   const replicas = members.filter(({ role, health }) => role === "replica" && health === "alive");
-  return [members.find(isLeading)!, ...replicas];
+  return [members.find(isLeading) ?? lastPrimary!, ...replicas];
 }
 
 function nodeFields({ node, address, role, sequence, health }: MemberFacts): ReplyMap {
