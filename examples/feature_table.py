@@ -76,7 +76,7 @@ def run_table_tool(r: redis.Redis, *words: str) -> None:
 def load(r: redis.Redis, users: pd.DataFrame) -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "users.parquet")
-        users.to_parquet(path)
+        users.to_parquet(path, write_page_checksum=True)
         live = ["--live", "example_user:{user_id}", "--live-columns", "clicks_1h:int64"]
         run_table_tool(r, "load", TABLE, str(path), "--key", "user_id", "--max-age", "26h", *live)
 
