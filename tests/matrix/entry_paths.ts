@@ -151,7 +151,9 @@ function forwarded(path: EntryPath): EntryPath {
       // It is forwarded as HSETROWS.
       command.name !== "himport|set" &&
       // The proxy is not paused, and runs its own part of a command for all groups.
-      !(state.name === "paused" && command.has("all_groups")),
+      !(state.name === "paused" && command.has("all_groups")) &&
+      // It also runs such a command itself, so the paused node never sees it.
+      !(state.name === "paused" && command.has("any_slot") && command.has("no_forward")),
     override(command, state, outcome) {
       const { mergeReplies, runOnOwners } = command.definition;
       if (outcome === "cross-slot" && (mergeReplies || runOnOwners)) return "runs";

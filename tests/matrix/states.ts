@@ -184,6 +184,9 @@ export const STATES: readonly State[] = [
     name: "replica",
     hasProxy: false,
     calls: (each) => [callOf(each, each.mayWrite ? "wrong node" : "runs")],
+    // The replica's group has no primary here, which a replica of the only group does not need.
+    prepare: (server, command) =>
+      command.has("asks_primaries") ? server.takeAllSlots() : USUAL.prepare(server, command),
     enter: (server) => server.becomeReplica(),
   },
   {
