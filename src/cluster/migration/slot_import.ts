@@ -26,7 +26,7 @@ import {
 } from "./copy_format.ts";
 import type { Definitions } from "./definitions.ts";
 import { type EffectSlice, sliceEffects } from "./effect_slices.ts";
-import type { LockQueue, Store } from "../../store/store.ts";
+import { deferReserve, type LockQueue, type Store } from "../../store/store.ts";
 
 /**
  * The bounds on the bytes of effects applied per lock hold. Keys that search indexes cover take far
@@ -160,6 +160,8 @@ export class SlotImport {
         if (!batcher.drain()) return false;
         const startMs = performance.now();
         const isApplied = this.error === null && this.#tryApply(select(record), attempts);
+        // As after a load, keys that just fit must not be evicted for a reserve of free slots.
+        deferReserve(store);
         this.#adaptSlices(performance.now() - startMs, Math.max(SLICE_MS, holdMs));
         if (this.error !== null && attempts.removals !== null) {
           this.#apply(attempts.removals);
