@@ -7,8 +7,6 @@ import { runPaced } from "../runtime/pacing.ts";
 
 /** The number of index chains scanned per lock acquisition: a few hundred keys. */
 const CHAINS_PER_STEP = 64;
-/** The time between yields. */
-const SLICE_MS = 2;
 /** The size of a deletion in the WAL, without its key. */
 const EFFECT_BYTES = 64;
 
@@ -16,6 +14,8 @@ export interface BulkDeleteOptions {
   readonly store: Store;
   readonly effects: EffectLog | null;
   readonly clock: Clock;
+  /** The time between yields. */
+  readonly sliceMs: number;
   /** Yields to the thread's event loop. */
   yieldToEventLoop(): Promise<void>;
   /** The deletion stops when this returns false. */
@@ -50,7 +50,7 @@ export class BulkDelete {
   async run(work: Deletion): Promise<boolean> {
     const pause = () => this.#options.yieldToEventLoop();
     await pause();
-    return await runPaced(work, { sliceMs: SLICE_MS, pause }) === true;
+    return await runPaced(work, { sliceMs: this.#options.sliceMs, pause }) === true;
   }
 
   /** Deletes every selected key of a database. */

@@ -106,12 +106,14 @@ export function findRow(
   keyEnd: number,
 ): number {
   const keyWords = keyEnd - keyStart;
-  const first = keys[keyStart];
+  // An integer's low word, or about the last letters of a text, which often has a common prefix.
+  const probe = Math.max(0, keyWords - 2);
+  const wanted = keys[keyStart + probe];
   while (at < end) {
     const words = rowWords === 0 ? i32[at] : rowWords;
     if (words <= head + cellWords || words > end - at) return MALFORMED;
-    if (i32[at + head] === first && head + keyWords + cellWords <= words) {
-      let same = 1;
+    if (head + keyWords + cellWords <= words && i32[at + head + probe] === wanted) {
+      let same = 0;
       while (same < keyWords && i32[at + head + same] === keys[keyStart + same]) same++;
       if (same === keyWords) return at;
     }

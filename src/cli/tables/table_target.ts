@@ -1,5 +1,6 @@
 // The server or cluster that holds a table. It runs several calls at once, each at its keys' primary.
 // In a cluster, a call that a failover or a moved slot has ended is repeated at the new primary.
+import { setImmediate } from "node:timers/promises";
 import { slotOf } from "../../bytes/slots.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { askOnce, ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
@@ -77,7 +78,7 @@ export class TableTarget implements Disposable {
           await this.beforeCall();
           calls.push(this.#call(node, part, task).catch((error) => void errors.push(error)));
           // The sockets make progress only while the event loop runs.
-          await sleep(0);
+          await setImmediate();
         }
       }
     } finally {

@@ -2,18 +2,24 @@
 import { BulkDelete } from "../../keyspace/bulk_delete.ts";
 import type { EffectLog } from "../../wal/effects.ts";
 import type { CommandContext } from "./context.ts";
+import { SLICE_MS } from "./turns.ts";
 
 /**
  * Creates a bulk deletion that yields to other clients. It stops if the WAL fails or the node stops
  * being the primary, and `writeFailure()` then returns the reason. `beforeStep` runs between finding
  * some keys and deleting them.
  */
-export function createBulkDelete(c: CommandContext, beforeStep?: () => void): BulkDelete {
+export function createBulkDelete(
+  c: CommandContext,
+  sliceMs: number = SLICE_MS,
+  beforeStep?: () => void,
+): BulkDelete {
   const { store, services, runners } = c, { clock } = runners;
   return new BulkDelete({
     store,
     effects: c.effects as EffectLog | null,
     clock,
+    sliceMs,
     async yieldToEventLoop() {
       await services.yieldToClients();
       await runners.whenWritable();

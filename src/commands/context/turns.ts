@@ -48,9 +48,10 @@ export function prepareInTimeSlices(
   c: CommandContext,
   work: WaitingWork,
   keep: () => void,
+  sliceMs: number = SLICE_MS,
 ): boolean {
-  if (runFirstSlice(c, work, SLICE_MS).done) return true;
-  c.parkBefore(continueInTimeSlices(c.services, c.session, work, SLICE_MS).then(keep));
+  if (runFirstSlice(c, work, sliceMs).done) return true;
+  c.parkBefore(continueInTimeSlices(c.services, c.session, work, sliceMs).then(keep));
   return false;
 }
 

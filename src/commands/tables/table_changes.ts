@@ -1,5 +1,6 @@
 // TABLE.SWITCH and TABLE.DROP, and what all changes of a table share: a check in time slices, one write
 // of its manifest with every shard locked, and then the deletion of the keys that it no longer names.
+import { TURN_MS_MAX } from "../../limits.ts";
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
@@ -44,7 +45,7 @@ export function checkInTimeSlices(c: CommandContext, check: WaitingWork): boolea
     }
   }
   const keep = (): void => void checked.set(session, result);
-  if (result !== earlier && !prepareInTimeSlices(c, work(), keep)) return false;
+  if (result !== earlier && !prepareInTimeSlices(c, work(), keep, TURN_MS_MAX)) return false;
   if (result.error !== null) throw result.error;
   return true;
 }

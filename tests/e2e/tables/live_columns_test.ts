@@ -22,6 +22,12 @@ function live(template: string, columns: string): string[] {
   return ["--live", template, "--live-columns", columns];
 }
 
+async function arrowRows({ port }: { port: number }, ...words: string[]): Promise<unknown[][]> {
+  using client = await connect(port);
+  const reply = await client.command("TABLE.GET", "users", "ARROW", "IDS", ...words);
+  return tableFromIPC(reply as Uint8Array).toArray().map((row) => row.toArray());
+}
+
 Deno.test("a live cell is the field, the file's value or null, in every format", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
@@ -36,6 +42,38 @@ Deno.test("a live cell is the field, the file's value or null, in every format",
   assert.match(metrics, /mayfly_table_hits_total\{table="users"\} 3\n/);
   assert.match(metrics, /mayfly_table_misses_total\{table="users"\} 1\n/);
   assert.match(await table(0, server, "status"), /taste +float32\[2\], live from user:\{id\}/);
+});
+
+Deno.test("a missing field gives the file's value of any width", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const file = {
+    id: [1n, 2n],
+    isNew: [true, false],
+    isPaid: [false, true],
+    clicks: [-(2n ** 40n), 7n],
+    score: Float64Array.of(0.1, NaN),
+  };
+  const flags = live("user:{id}", "isNew:bool,isPaid:bool,clicks:int64,score:float64");
+  await loadColumns(0, server, folder, file, ...flags);
+  assert.deepEqual(await arrowRows(server, "1", "2"), [
+    [true, false, -(2n ** 40n), 0.1, 1],
+    [false, true, 7n, NaN, 1],
+  ]);
+});
+
+Deno.test("a live NaN is no null, and a float64 that overflows a float32 is unreadable", async () => {
+  using folder = new DataDirectory();
+  await using server = await sharedServer({ workers: 2 });
+  const file = { id: [1n, 2n], single: Float32Array.of(1, 1), double: Float64Array.of(1, 1) };
+  await loadColumns(0, server, folder, file, ...live("user:{id}", "single:float32,double:float64"));
+  using client = await connect(server.port);
+  const large = new Uint8Array(Float64Array.of(1e39).buffer);
+  await client.pipeline([
+    ["HSET", "user:1", "single", "nan", "double", "nan"],
+    ["HSETROWS", "1", "user:2", "FIELDS", "2", "single", "FP64", large, "double", "FP64", large],
+  ]);
+  assert.deepEqual(await arrowRows(server, "1", "2"), [[NaN, NaN, 1], [null, 1e39, 2]]);
 });
 
 Deno.test("live cells follow counters and TTLs, also in transactions and scripts", async () => {
