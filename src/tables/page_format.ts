@@ -1,12 +1,12 @@
-// A page of a table: a header, and the rows of up to 32 bins, which a key's hash selects.
+// A page of a table: a header, and the rows of up to 64 bins, which `page_directory.ts` selects.
 //
 //   word 0        the mark: the second half of the version's ID, xor the page's number
-//   word 1        the hash of the header's further words
+//   word 1        a checksum of the header's further words
 //   from word 2   for each bin, the word at which it ends
 //
 // Zeros may follow the last bin. If rows were erased, the page's last word has their number.
 
-export const BIN_BITS_MAX = 5;
+export const BIN_BITS_MAX = 6;
 export const FIRST_END = 2;
 /** The results of `findRow()` other than a word. */
 export const ABSENT = -1;
@@ -19,30 +19,21 @@ export interface RowShape {
   readonly cellWords: number;
 }
 
-/** The numbers of one version that place its rows. */
+/** The headers of one version's pages. */
 export class PageScheme {
-  readonly seed: number;
   /** The bins of a page, less one. */
   readonly binMask: number;
   readonly headerWords: number;
   readonly #mark: number;
-  readonly #binsPerHash: number;
 
   constructor(id: string, readonly pageCount: number, readonly binBits: number) {
-    this.seed = seedOf(id);
     this.binMask = (1 << binBits) - 1;
-    this.headerWords = FIRST_END + (1 << binBits);
+    this.headerWords = headerWordsOf(binBits);
     this.#mark = parseInt(id.slice(8), 16) | 0;
-    this.#binsPerHash = pageCount * 2 ** (binBits - 32);
   }
 
   markOf(page: number): number {
     return this.#mark ^ page;
-  }
-
-  /** Returns the page, above the bits of its bin. It rises with the hash, so a loader can sort by that. */
-  binOf(hash: number): number {
-    return (hash >>> 0) * this.#binsPerHash | 0;
   }
 
   /** Returns where a bin starts in the page at `start`. Its end is the start of the next. */
@@ -71,9 +62,18 @@ export class PageScheme {
     i32[i32.length - 1]++;
   }
 
+  /** Each unknown ID needs it, so it has a third of the steps of `hashOf()`. */
   #sumOf(i32: Int32Array, start: number): number {
-    return hashOf(i32, start + FIRST_END, start + this.headerWords, 0);
+    let sum = 0;
+    for (let at = start + FIRST_END; at < start + this.headerWords; at++) {
+      sum = Math.imul((sum << 5 | sum >>> 27) ^ i32[at], 0x85ebca6b);
+    }
+    return sum;
   }
+}
+
+export function headerWordsOf(binBits: number): number {
+  return FIRST_END + (1 << binBits);
 }
 
 export function seedOf(id: string): number {

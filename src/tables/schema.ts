@@ -1,6 +1,5 @@
 // The columns of one version of a table. They never change.
-import { PAGES_MAX } from "./manifest.ts";
-import { BIN_BITS_MAX } from "./page_format.ts";
+import { isDirectory, type StoredDirectory } from "./page_directory.ts";
 import { isCount, parseStored } from "./stored_json.ts";
 import {
   DIGITS_PER_UNIT,
@@ -51,12 +50,8 @@ export interface LiveColumns {
   readonly columns: readonly TableColumn[];
 }
 
-export interface Schema {
+export interface Schema extends StoredDirectory {
   readonly format: number;
-  /** The manifest has it too, but not for a version whose pages are only left to be deleted. */
-  readonly pageCount: number;
-  /** Each page has two to the power of this many bins. */
-  readonly binBits: number;
   readonly keys: readonly TableColumn[];
   /** Those of the file. */
   readonly columns: readonly TableColumn[];
@@ -65,8 +60,8 @@ export interface Schema {
 
 export function parseSchema(bytes: Uint8Array, what: string): Schema {
   return parseStored<Schema>(bytes, what, (schema) => {
-    const { pageCount, binBits, keys, columns } = schema;
-    return isCount(pageCount, PAGES_MAX) && isCount(binBits, BIN_BITS_MAX) && keys.length > 0 &&
+    const { keys, columns } = schema;
+    return isDirectory(schema) && keys.length > 0 &&
       keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
       keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn) &&
       hasValidLiveColumns(schema);

@@ -1,15 +1,18 @@
-// Turns the IDs of a call into keys as rows store them, a step at a time.
+// Turns the IDs of a call into keys as rows store them, and finds their places, a step at a time.
 import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
+import { hashOf } from "../../tables/page_format.ts";
 import { INTEGER_KEY_BYTES, type KeyKind, NO_TEXT } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
-import { type KeyWords, STEP_BYTES } from "./key_words.ts";
+import { type KeyWords, STEP_BYTES, STEP_ROWS_MAX } from "./key_words.ts";
+import type { OpenVersion } from "./table_store.ts";
 
 const NO_ZERO = -1;
 const SHOWN_ID_BYTES_MAX = 64;
+const hashes = new Int32Array(STEP_ROWS_MAX);
 
 /** Where a call has its IDs. */
 export interface IdArguments {
@@ -23,16 +26,19 @@ export interface IdArguments {
 export class IdReader {
   readonly count: number;
   readonly #ids: IdArguments;
+  readonly #version: OpenVersion;
   readonly #kinds: readonly KeyKind[];
   /** The number of the next ID, and under PACKED the offset of its value in each buffer. */
   #next: number = 0;
   readonly #offsets: number[];
 
   /** Throws if the arguments do not fit the key. A later error shows when its ID is read. */
-  constructor(ids: IdArguments, kinds: readonly KeyKind[]) {
+  constructor(ids: IdArguments, version: OpenVersion) {
+    const kinds = version.layout.keyKinds;
     const { args, first, packedCount } = ids;
     const wordCount = args.count - first;
     this.#ids = ids;
+    this.#version = version;
     this.#kinds = kinds;
     this.#offsets = kinds.map((_, i) => args.offsets[first + i]);
     this.count = packedCount ?? wordCount / kinds.length;
@@ -71,6 +77,16 @@ export class IdReader {
 
   /** Reads the next IDs, which are fewer than `countMax` if they are the last or very long. */
   read(keys: KeyWords, countMax: number): void {
+    this.#readKeys(keys, countMax);
+    const { seed, directory } = this.#version;
+    const { words: { i32 }, starts, count } = keys;
+    for (let row = 0; row < count; row++) {
+      hashes[row] = hashOf(i32, starts[row], starts[row + 1], seed);
+    }
+    directory.place(hashes, count, keys.places);
+  }
+
+  #readKeys(keys: KeyWords, countMax: number): void {
     const kinds = this.#kinds;
     const count = Math.min(countMax, this.count - this.#next);
     const isPacked = this.#ids.packedCount !== null;

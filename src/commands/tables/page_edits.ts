@@ -1,6 +1,6 @@
 // Removes rows from copies of this node's pages, and then writes those back in place.
 import { fillPieces } from "../../bytes/piecewise_bytes.ts";
-import { ABSENT, findRow, FIRST_END, hashOf } from "../../tables/page_format.ts";
+import { ABSENT, findRow, FIRST_END } from "../../tables/page_format.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { KeyWords } from "./key_words.ts";
@@ -23,9 +23,9 @@ export class PageEdits {
   }
 
   /** Returns whether the row of a key existed. Throws if its page is missing or damaged. */
-  remove(pages: PageSet, { words, starts }: KeyWords, row: number): boolean {
+  remove(pages: PageSet, { words, starts, places }: KeyWords, row: number): boolean {
     const { scheme, shape } = pages;
-    const place = scheme.binOf(hashOf(words.i32, starts[row], starts[row + 1], scheme.seed));
+    const place = places[row];
     const number = place >> scheme.binBits;
     const bin = place & scheme.binMask;
     const key = pages.prefix + number;

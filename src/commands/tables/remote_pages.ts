@@ -10,18 +10,18 @@ import { writeValue } from "../context/reply_value.ts";
 import type { RowPart } from "../rows/row_output.ts";
 import { CopyPlan } from "./copy_plan.ts";
 import { GATHERED_ROWS } from "./gathered_rows.ts";
-import { KeyWords } from "./key_words.ts";
+import { KEY_PAYLOAD_COUNT, KeyWords } from "./key_words.ts";
 import { gatherRows } from "./page_reader.ts";
 import { bytesOfWords, parsePart } from "./table_part.ts";
 import { MANIFEST_BYTES_MAX } from "./table_store.ts";
 
 const MANIFEST_AT = 4;
 
-/** TABLE._SHARD GET name id header slots starts keys plan... */
+/** TABLE._SHARD GET name id header slots starts keys places plan... */
 export function getPart(c: CommandContext): void {
-  const { tables, pages, hasManifest, payload: [starts, words, ...rest] } = parsePart(c);
-  const keys = KeyWords.of(starts, words);
-  const plan = CopyPlan.fromPayload(rest);
+  const { tables, pages, hasManifest, payload } = parsePart(c);
+  const keys = KeyWords.fromPayload(payload);
+  const plan = CopyPlan.fromPayload(payload.slice(KEY_PAYLOAD_COUNT));
   const rows = GATHERED_ROWS;
   const manifest = hasManifest ? tables.copyOf(manifestKey(pages.name), MANIFEST_BYTES_MAX) : null;
   rows.begin(plan, pages.shape, keys.count);

@@ -8,7 +8,6 @@ import { TABLE_PREFIX } from "../../config/table_prefix.ts";
 import type { SlotRoutes } from "../../process/slot_routes.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
-import { hashOf } from "../../tables/page_format.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { RowPart } from "../rows/row_output.ts";
@@ -69,17 +68,16 @@ export class TableGroups {
     ...payload: readonly Int32Array[]
   ): Promise<RowPart[]> {
     const { scheme } = pages;
-    const { words: { i32 }, starts, count } = keys;
+    const { places, count } = keys;
     const slots: number[] = [];
     for (let row = 0; row < count; row++) {
-      const bin = scheme.binOf(hashOf(i32, starts[row], starts[row + 1], scheme.seed));
-      slots.push(pages.hashSlotOf(bin >> scheme.binBits));
+      slots.push(pages.hashSlotOf(places[row] >> scheme.binBits));
     }
     if (hasManifest) slots.push(slotOf(argumentsOf(pages.name)[0]));
     return this.ask(slots, (indexes) => {
       const isOwner = indexes.at(-1) === count;
       const own = keys.pick(isOwner ? indexes.slice(0, -1) : indexes);
-      const words = [own.starts, own.words.i32, ...payload];
+      const words = [...own.toPayload(), ...payload];
       return partArguments(operation, pages, isOwner, picked(slots, indexes), words);
     });
   }

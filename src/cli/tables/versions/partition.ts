@@ -1,6 +1,6 @@
 // The rows of one partition of a shuffle, in memory.
 import { grown } from "../../../bytes/grown_array.ts";
-import type { PageScheme } from "../../../tables/page_format.ts";
+import type { PageDirectory } from "../../../tables/page_directory.ts";
 import type { RowLayout } from "../../../tables/row_layout.ts";
 import { WordBuffer } from "../../../tables/word_buffer.ts";
 import { REPEATED, shown } from "../key_check.ts";
@@ -36,15 +36,21 @@ export class Partition {
     }
   }
 
-  /** Returns the first words of the rows in the order of their bins, and otherwise of the file. */
-  sort(partition: number, scheme: PageScheme): Int32Array {
+  /**
+   * Returns the first words of the rows in the order of their bins, and otherwise of the file. Each row's
+   * place then replaces its hash.
+   */
+  sort(partition: number, directory: PageDirectory): Int32Array {
     for (const _ of this.#load(partition));
     const { words: { i32 }, starts, count } = this;
+    const hashes = new Int32Array(count);
+    for (let row = 0; row < count; row++) hashes[row] = i32[starts[row] - 1];
     const bins = new Int32Array(count);
+    directory.place(hashes, count, bins);
     let lowest = 2 ** 30;
     let highest = 0;
     for (let row = 0; row < count; row++) {
-      bins[row] = scheme.binOf(i32[starts[row] - 1]);
+      i32[starts[row] - 1] = bins[row];
       lowest = Math.min(lowest, bins[row]);
       highest = Math.max(highest, bins[row]);
     }

@@ -45,11 +45,11 @@ export async function verifyTable(
   const table = new Table(path, output.warn, key);
   const typed = typedColumns(table, key, columns);
   checkTypes(typed, schema, path);
-  using version = new EncodedVersion(table, typed, stored.id, line);
+  using version = new EncodedVersion(table, typed, name, stored.id, line);
   await version.read({ ...options, allowsTies: true });
   const scheme = new PageScheme(stored.id, stored.pageCount, schema.binBits);
   const comparison = new PageComparison(version.layout, scheme);
-  const batches = version.batches(name, scheme, new RowRate(), new BatchSize());
+  const batches = version.batches(schema, new RowRate(), new BatchSize());
   await client.target.run(batches, async (batch, link) => {
     for (const [i, page] of (await link.getStrings(batch)).entries()) {
       const number = Number(batch.keys.textOf(i).split(":").at(-1));
