@@ -5,8 +5,8 @@
 
 const BATCH_BYTES_MAX = 524_288;
 const BATCH_BYTES_MIN = 65_536;
-/** A server stores more than this, so its own work does not keep the batches large. */
-const BYTES_PER_MS = 65_536;
+/** With two calls at a time, a load keeps 64 MB/s until a call takes 16 ms. */
+const BYTES_PER_MS = 32_768;
 
 export class BatchSize {
   #fastestMs: number = Infinity;

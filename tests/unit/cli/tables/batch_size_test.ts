@@ -9,5 +9,5 @@ Deno.test("BatchSize follows the fastest call, within its bounds", () => {
     return size.bytes / 1024;
   };
   assert.equal(size.bytes / 1024, 512);
-  assert.deepEqual([50, 4, 30, 0.2, 30].map(kibAfter), [512, 256, 256, 64, 64]);
+  assert.deepEqual([50, 4, 30, 0.2, 30].map(kibAfter), [512, 128, 128, 64, 64]);
 });
