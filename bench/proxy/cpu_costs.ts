@@ -18,6 +18,8 @@ import { mayflyTarget, type Target } from "./peer_proxies.ts";
 export const WORDS = 150;
 const TOKENS = 100;
 const TOKEN_MS = 20;
+/** Hits on entries from an earlier part of the run are checked and audited, which calls the model. */
+const CALLS_PER_HIT_MAX = 0.05;
 
 type Workload = readonly [name: string, kind: "hit" | "call", request: object, clients: number];
 
@@ -94,7 +96,7 @@ export async function measureCpu(
         if (isStreamed) await sleep(TOKENS * TOKEN_MS);
         if (round < 0) continue;
         const calls = model.callCount - callsBefore;
-        if (kind === "hit" ? calls > 0 : calls < count) {
+        if (kind === "hit" ? calls > CALLS_PER_HIT_MAX * count : calls < count) {
           throw new Error(`${target.name} made ${calls} calls for ${count} times ${name}`);
         }
         costsUs[i].push(cpuUs / (isStreamed ? TOKENS : 1) / count);
