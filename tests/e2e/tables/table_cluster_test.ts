@@ -6,6 +6,7 @@ import { checkLiveTable, loadLiveTable } from "../../support/data/live_columns.t
 import { ids } from "../../support/data/parquet_files.ts";
 import {
   BY_ID,
+  namedKeyCount,
   nightFile,
   nightOf,
   table,
@@ -62,8 +63,7 @@ Deno.test("three groups hold a table, and any node serves it", NATS, async (test
       for (const node of cluster.nodes) assert.equal(await nightOf(node, ROWS), night);
     }
     for (const node of primaries) assert.ok((await tableKeys(node)).length > 40);
-    const pages = /pages,(\d+),bad_pages,0/.exec(`${await ask(third, "TABLE.INFO", "users")}`)![1];
-    assert.equal(await keyCountOf(primaries), 2 * (Number(pages) + 1) + 1);
+    assert.equal(await keyCountOf(primaries), await namedKeyCount(third));
     await table(0, second, "rollback", "users");
     for (const node of cluster.nodes) {
       assert.deepEqual(

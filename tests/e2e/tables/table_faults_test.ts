@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { ids } from "../../support/data/parquet_files.ts";
 import {
   BY_ID,
+  namedKeyCount,
   nightFile,
   nightOf,
   table,
@@ -78,7 +79,7 @@ Deno.test(
       JSON.stringify({ ...manifest, stamp: "0".repeat(16), claim }),
     );
     await table(0, server, ...loadOf(folder, 3));
-    assert.equal((await tableKeys(server)).length, 2 * keys.length - 1);
+    assert.equal((await tableKeys(server)).length, await namedKeyCount(server));
   },
 );
 

@@ -67,6 +67,11 @@ Deno.test("tables of format 1 are read, verified and refreshed", async () => {
   await table(0, server, "verify", "users", fileOf(1), "--version", "1");
   await table(0, server, "verify", "users", fileOf(2));
   assert.match(await table(0, server, "load", "users", fileOf(3), ...BY_ID), /version 3 is served/);
+  const manifest = `${await ask(server, "GET", "mayfly-table:users:{users}")}`
+    .replace(/"stamp":"\w+"/, `"stamp":"${"0".repeat(16)}"`)
+    .replaceAll(/"pageCount":\d+/g, '"pageCount":1');
+  await ask(server, "SET", "mayfly-table:users:{users}", manifest);
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /differ in the number of pages/);
   await ask(server, "SET", "mayfly-table:users:{users}", '{"format":2}');
   assert.match(`${await ask(server, "TABLE.GET", "users", "IDS", "1")}`, /by a later release/);
 });

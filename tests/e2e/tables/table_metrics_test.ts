@@ -59,6 +59,8 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
   using folder = new DataDirectory();
   using clock = new ServerClock();
   await using server = await startServer({ workers: 2, clock });
+  const overlong = "x".repeat(129);
+  await ask(server, "SET", `mayfly-table:${overlong}:{${overlong}}`, "no manifest");
   await load(server, nightFile(folder, 1, 3000), "--max-age", "1h");
   const bytes = (await ask(server, "TABLE.INFO", "users") as unknown[]).flat(2);
   await untilFigures(server, {
@@ -72,6 +74,7 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
     hits_total: 0,
     misses_total: 0,
   });
+  assert.deepEqual(await figuresOf(server, "x+", 0), {});
   clock.advance(2 * MINUTE_MS);
   await load(server, nightFile(folder, 2, 3100));
   await untilFigures(server, { served_version: 2, age_seconds: 0, rows: 3100, damaged: 0 });

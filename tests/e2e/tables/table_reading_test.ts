@@ -163,11 +163,13 @@ Deno.test("a missing or damaged page is an error, and status and verify report i
   await using server = await sharedServer({ workers: 2 });
   const path = nightFile(folder, 1, 1000);
   const all = [...GET, "IDS", ...ids(0, 1000).map(String)];
-  const damages = [["DEL"], ["SET", "short"], ["SETRANGE", "0", "mark"], [
-    "SETRANGE",
-    "12",
-    "\x7f\x7f",
-  ]];
+  const damages = [
+    ["DEL"],
+    ["SET", "short"],
+    ["SETRANGE", "0", "mark"],
+    // The ends of 16 bins, because one may be empty.
+    ["SETRANGE", "12", "\x7f".repeat(64)],
+  ];
   for (const [command, ...rest] of damages) {
     await table(0, server, "load", "users", path, ...BY_ID, "--keep", "1");
     const [page] = await tableKeys(server);

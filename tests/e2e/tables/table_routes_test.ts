@@ -201,6 +201,7 @@ Deno.test("each failure has its status", async () => {
     [ROWS, { ids: [1], columns: ["x", 5] }, /^400 columns.1/],
     [ROWS, { ids: [1], columns: ["y"] }, /^400 .*no such column 'y'/],
     [ROWS, { ids: [1, null] }, /^400 ids.1/],
+    [ROWS, { ids: [[]] }, /^400 ids.0: the list is empty/],
     [ROWS, { ids: [[[1]]] }, /^400 ids.0/],
     [ROWS, { ids: [1.5] }, /^400 .*no integer/],
     [ROWS, '{"ids":[9223372036854775808]}', /^400 .*no integer/],

@@ -4,6 +4,7 @@ import { type Columns, ids, writeParquet } from "../../support/data/parquet_file
 import {
   BY_ID,
   loadColumns,
+  namedKeyCount,
   nightFile,
   nightOf,
   table,
@@ -40,9 +41,8 @@ Deno.test("two versions are kept, and a rollback serves the older", async () => 
   assert.match(await loadNight(1), /^users: version 1 is served.*\n {2}500 rows, /);
   assert.match(await table(1, server, "rollback", "users"), /keeps no older version/);
   await loadNight(2);
-  const keyCount = (await tableKeys(server)).length;
   assert.match(await loadNight(3), /500 rows, [\d.]+ KiB \(version 2: 500 rows, /);
-  assert.equal((await tableKeys(server)).length, keyCount);
+  assert.equal((await tableKeys(server)).length, await namedKeyCount(server));
   assert.match(
     `${await ask(server, "TABLE.GET", "users", "VERSION", "1", "IDS", "0")}`,
     /no version/,
