@@ -71,7 +71,7 @@ Deno.test("tables of format 1 are read, verified and refreshed", async () => {
     .replace(/"stamp":"\w+"/, `"stamp":"${"0".repeat(16)}"`)
     .replaceAll(/"pageCount":\d+/g, '"pageCount":1');
   await ask(server, "SET", "mayfly-table:users:{users}", manifest);
-  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /differ in the number of pages/);
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /is damaged: .* page count/);
   await ask(server, "SET", "mayfly-table:users:{users}", '{"format":2}');
   assert.match(`${await ask(server, "TABLE.GET", "users", "IDS", "1")}`, /by a later release/);
 });
