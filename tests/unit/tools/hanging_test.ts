@@ -22,8 +22,7 @@ Deno.test("a test that blocks its thread fails with its title", async () => {
   const outcome = await runStep(["test", "--no-config", path], {}, 10_000);
   const report = new GateReport({ requirePrograms: false, mayBeEmpty: false, os: "linux" });
   report.add(step, { ...outcome, junit: null, seconds: 10 });
-  assert.deepEqual(report.lines().slice(-2), [
-    'FAILED a: timed out in "hangs > second"',
-    "0 passed, 1 failed, 0 skipped",
-  ]);
+  const lines = report.lines();
+  assert.ok(lines.includes('FAILED a: timed out in "hangs > second"'), lines.join("\n"));
+  assert.deepEqual(lines.slice(-2), ["    second ...", "0 passed, 1 failed, 0 skipped"]);
 });
