@@ -80,16 +80,18 @@ export function seedOf(id: string): number {
   return parseInt(id.slice(0, 8), 16) | 0;
 }
 
-/** Each step mixes the whole state as MurmurHash3's last does, so collisions depend on the seed. */
 export function hashOf(words: Int32Array, start: number, end: number, seed: number): number {
   let hash = seed;
-  for (let at = start; at < end; at++) {
-    hash = hash + words[at] | 0;
-    hash = Math.imul(hash ^ hash >>> 16, 0x85ebca6b);
-    hash = Math.imul(hash ^ hash >>> 13, 0xc2b2ae35);
-    hash ^= hash >>> 16;
-  }
+  for (let at = start; at < end; at++) hash = extendHash(hash, words[at]);
   return hash;
+}
+
+/** It mixes the whole state as MurmurHash3's last step does, so collisions depend on the seed. */
+export function extendHash(hash: number, word: number): number {
+  hash = hash + word | 0;
+  hash = Math.imul(hash ^ hash >>> 16, 0x85ebca6b);
+  hash = Math.imul(hash ^ hash >>> 13, 0xc2b2ae35);
+  return hash ^ hash >>> 16;
 }
 
 /**

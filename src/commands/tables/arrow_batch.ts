@@ -1,7 +1,7 @@
 // Turns gathered rows into a record batch of Arrow, column by column.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { damagedList, ListValue } from "../../tables/list_value.ts";
-import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
+import { hasNullMark, NONE, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
 import { type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
 import { copyStrided, WordBuffer } from "../../tables/word_buffer.ts";
 import { type BatchTemplate, PAIR_WORDS } from "./arrow_messages.ts";
@@ -105,21 +105,26 @@ export class ArrowBatch {
     if (type.name === "list") this.#addLists(rows, selected);
     else if (width === VARIABLE) this.#addTexts(rows, selected);
     else if (type.name === "bool") {
-      packBits(rows, selected, this.#out.u8, this.#addBuffer(count + 7 >> 3));
+      const bits = this.#addBuffer(count + 7 >> 3) / 4;
+      packBits(rows, selected.at >> 2, 1 << 8 * (selected.at & 3), 0, this.#out.i32, bits);
     } else copyCells(rows, selected.at, width, this.#out, this.#addBuffer(count * width));
   }
 
-  #addTexts(rows: GatheredRows, selected: SelectedColumn): void {
+  #addTexts(rows: GatheredRows, { column, at, startAt }: SelectedColumn): void {
+    const { cells: { i32 }, plan: { words }, heap, bases, count } = rows;
     const out = this.#out;
-    const step = offsetWordsOf(selected.column.type);
-    const offsets = this.#addBuffer(4 * step * (rows.count + 1)) / 4;
+    const step = offsetWordsOf(column.type);
+    let offset = this.#addBuffer(4 * step * (count + 1)) / 4;
     const first = this.#end;
-    let at = first;
-    for (let row = 0; row < rows.count; row++) {
-      at = copyBytes(rows.heap, rows.startOf(row, selected), rows.endOf(row, selected), out, at);
-      out.i32[offsets + step * (row + 1)] = at - first;
+    let to = first;
+    for (let row = 0; row < count; row++) {
+      const word = Math.imul(row, words);
+      const start = bases[row] + (startAt === NONE ? 0 : i32[word + (startAt >> 2) | 0]) | 0;
+      to = copyBytes(heap, start, bases[row] + i32[word + (at >> 2) | 0] | 0, out, to);
+      offset = offset + step | 0;
+      out.i32[offset] = to - first;
     }
-    this.#endValues(at);
+    this.#endValues(to);
   }
 
   /** Ends a buffer that was written ahead. `copyBytes()` may have spoilt the bytes after it. */
@@ -234,29 +239,46 @@ function markValid(
   out: Int32Array,
   bitmap: number,
 ): number {
-  const { cells: { i32 }, plan: { words }, found, count } = rows;
+  const { found, count } = rows;
   const { column: { type }, at, nullAt, nullMask, isLive } = selected;
-  const liveBit = Number(isLive);
   // A cell is null if these bits of one word have this value.
   const isMarked = hasNullMark(type);
   const isDouble = type.name === "float64";
   const first = isMarked ? at / 4 + (isDouble ? 1 : 0) : nullAt >> 2;
   const mask = isMarked ? -1 : nullMask << 8 * (nullAt & 3);
   const mark = isMarked ? (isDouble ? NULL_DOUBLE : NULL_SINGLE) : mask || 1;
-  let validCount = 0;
+  let nullCount = packBits(rows, first, mask, mark, out, bitmap);
+  if (isLive || rows.foundCount === count) return nullCount;
   for (let row = 0; row < count; row++) {
-    const bit = (found[row] | liveBit) & Number((i32[first + row * words] & mask) !== mark);
-    out[bitmap + (row >> 5)] |= bit << row;
-    validCount += bit;
+    const missingBit = out[bitmap + (row >> 5)] >> row & 1 & ~found[row];
+    out[bitmap + (row >> 5)] ^= missingBit << row;
+    nullCount += missingBit;
   }
-  return count - validCount;
+  return nullCount;
 }
 
-function packBits(rows: GatheredRows, { at }: SelectedColumn, out: Uint8Array, to: number): void {
-  const { cells: { u8 }, plan: { words }, count } = rows;
-  for (let row = 0; row < count; row++) {
-    out[to + (row >> 3)] |= (u8[4 * words * row + at] & 1) << (row & 7);
+/** Sets a bit for each row whose `word` differs from `mark` under `mask`. Returns the others' number. */
+function packBits(
+  { cells: { i32 }, plan: { words }, count }: GatheredRows,
+  word: number,
+  mask: number,
+  mark: number,
+  out: Int32Array,
+  to: number,
+): number {
+  let setCount = 0;
+  for (let first = 0; first < count; first += 32) {
+    const bitCount = Math.min(32, count - first);
+    let bits = 0;
+    for (let i = 0; i < bitCount; i++) {
+      const bit = Number((i32[word] & mask) !== mark);
+      bits |= bit << i;
+      setCount = setCount + bit | 0;
+      word = word + words | 0;
+    }
+    out[to + (first >> 5)] = bits;
   }
+  return count - setCount;
 }
 
 function copyCells(

@@ -2,7 +2,7 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { hashOf } from "../../tables/page_format.ts";
+import { extendHash, hashOf } from "../../tables/page_format.ts";
 import { INTEGER_KEY_BYTES, type KeyKind, NO_TEXT } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
@@ -77,69 +77,85 @@ export class IdReader {
 
   /** Reads the next IDs, which are fewer than `countMax` if they are the last or very long. */
   read(keys: KeyWords, countMax: number): void {
-    this.#readKeys(keys, countMax);
-    const { seed, directory } = this.#version;
-    const { words: { i32 }, starts, count } = keys;
-    for (let row = 0; row < count; row++) {
-      hashes[row] = hashOf(i32, starts[row], starts[row + 1], seed);
-    }
-    directory.place(hashes, count, keys.places);
-  }
-
-  #readKeys(keys: KeyWords, countMax: number): void {
     const kinds = this.#kinds;
     const count = Math.min(countMax, this.count - this.#next);
     const isPacked = this.#ids.packedCount !== null;
-    if (isPacked && kinds.length === 1 && kinds[0] !== "string") {
-      return this.#readIntegers(keys, count);
+    keys.count = 0;
+    if (isPacked && kinds.length === 1) {
+      if (kinds[0] === "string") this.#readShortTexts(keys, count);
+      else this.#readIntegers(keys, count);
     }
-    let row = isPacked && kinds.length === 1 ? this.#readShortTexts(keys, count) : 0;
-    let to = 4 * keys.starts[row];
-    for (; row < count && to < STEP_BYTES; row++) {
-      for (let i = 0; i < kinds.length; i++) {
+    this.#readOthers(keys, count);
+    this.#next += keys.count;
+    for (let i = 0; isPacked && this.isDone && i < kinds.length; i++) {
+      if (this.#offsets[i] !== this.#endOf(i)) throw this.#bufferError(i);
+    }
+    this.#version.directory.place(hashes, keys.count, keys.places);
+  }
+
+  #readIntegers(keys: KeyWords, count: number): void {
+    const { starts, words: { u8, i32 } } = keys;
+    const { seed } = this.#version;
+    const start = this.#offsets[0];
+    this.#offsets[0] += count * INTEGER_KEY_BYTES;
+    u8.set(this.#ids.args.text.subarray(start, this.#offsets[0]));
+    for (let row = 0; row < count; row++) {
+      hashes[row] = extendHash(extendHash(seed, i32[2 * row]), i32[2 * row + 1]);
+      starts[row + 1] = 2 * row + 2;
+    }
+    keys.count = count;
+  }
+
+  /** Seeks the ends of strings, copies and hashes them in one pass, which takes a fifth of the time. */
+  #readShortTexts(keys: KeyWords, countMax: number): void {
+    const { view } = this.#ids.args;
+    const { starts, words: { i32 } } = keys;
+    const { seed } = this.#version;
+    let next = this.#offsets[0];
+    const end = Math.min(this.#endOf(0), next + STEP_BYTES);
+    const wordsMax = i32.length - 2 | 0;
+    let hash = seed | 0;
+    let row = 0;
+    let at = next;
+    for (let to = 0; at < end && to < wordsMax; to = to + 1 | 0) {
+      const word = view.getInt32(at, true);
+      const marks = zeroMarksOf(word);
+      if (marks === 0) {
+        i32[to] = word;
+        hash = extendHash(hash, word);
+        at = at + 4 | 0;
+        continue;
+      }
+      const length = lengthBefore(marks);
+      const last = word & (1 << 8 * length) - 1;
+      at = at + length + 1 | 0;
+      if (at > end || row === countMax) break;
+      i32[to] = last;
+      hashes[row] = extendHash(hash, last);
+      hash = seed | 0;
+      row = row + 1 | 0;
+      starts[row] = to + 1;
+      next = at;
+    }
+    this.#offsets[0] = next;
+    keys.count = row;
+  }
+
+  /** Adds IDs of any form to the keys, until they are `countMax`. */
+  #readOthers(keys: KeyWords, countMax: number): void {
+    const { starts } = keys;
+    const isPacked = this.#ids.packedCount !== null;
+    let row = keys.count;
+    for (let to = 4 * starts[row]; row < countMax && to < STEP_BYTES; row++) {
+      for (let i = 0; i < this.#kinds.length; i++) {
         to = isPacked ? this.#addPacked(keys, i, to) : this.#addWord(keys, row, i, to);
       }
       keys.words.view.setInt32(to, 0);
       to = to + 3 & ~3;
-      keys.starts[row + 1] = to >> 2;
+      starts[row + 1] = to >> 2;
+      hashes[row] = hashOf(keys.words.i32, starts[row], to >> 2, this.#version.seed);
     }
     keys.count = row;
-    this.#next += row;
-    for (let i = 0; isPacked && this.isDone && i < kinds.length; i++) {
-      if (this.#offsets[i] !== this.#endOf(i)) throw this.#bufferError(i);
-    }
-  }
-
-  #readIntegers(keys: KeyWords, count: number): void {
-    const { starts } = keys;
-    const start = this.#offsets[0];
-    this.#offsets[0] += count * INTEGER_KEY_BYTES;
-    keys.words.u8.set(this.#ids.args.text.subarray(start, this.#offsets[0]));
-    for (let row = 1; row <= count; row++) starts[row] = 2 * row;
-    keys.count = count;
-    this.#next += count;
-  }
-
-  /** Copies strings while it seeks their ends, which takes a third of the time. Returns their number. */
-  #readShortTexts(keys: KeyWords, countMax: number): number {
-    const { view } = this.#ids.args;
-    const { starts, words: { i32 } } = keys;
-    const start = this.#offsets[0];
-    const end = Math.min(this.#endOf(0), start + STEP_BYTES);
-    let row = 0;
-    let to = 0;
-    for (let at = start; row < countMax && at < end && to < i32.length - 2;) {
-      const word = view.getInt32(at, true);
-      const length = zeroIn(word);
-      i32[to] = length === 4 ? word : word & (1 << 8 * length) - 1;
-      to++;
-      at += Math.min(4, length + 1);
-      if (length === 4 || at > end) continue;
-      row++;
-      starts[row] = to;
-      this.#offsets[0] = at;
-    }
-    return row;
   }
 
   #addPacked(keys: KeyWords, column: number, to: number): number {
@@ -202,17 +218,19 @@ export class IdReader {
 /** Returns the offset of the first zero byte in `[start, end)`. It reads up to three bytes more. */
 function zeroAt(view: DataView, start: number, end: number): number {
   for (let at = start; at < end; at += 4) {
-    const length = zeroIn(view.getInt32(at, true));
-    if (length < 4) return at + length < end ? at + length : NO_ZERO;
+    const marks = zeroMarksOf(view.getInt32(at, true));
+    if (marks !== 0) return at + lengthBefore(marks) < end ? at + lengthBefore(marks) : NO_ZERO;
   }
   return NO_ZERO;
 }
 
-/** Returns the position of a word's first zero byte, or 4. */
-function zeroIn(word: number): number {
-  // The lowest bit of this marks the first zero byte.
-  const marks = word - 0x01010101 & ~word & 0x80808080;
-  return marks === 0 ? 4 : 31 - Math.clz32(marks & -marks) >> 3;
+/** The lowest bit of the result marks the word's first zero byte. */
+function zeroMarksOf(word: number): number {
+  return word - 0x01010101 & ~word & 0x80808080;
+}
+
+function lengthBefore(marks: number): number {
+  return 31 - Math.clz32(marks & -marks) >> 3;
 }
 
 function longInteger(word: Uint8Array, kind: KeyKind): bigint {
