@@ -21,6 +21,8 @@ const WIDTHS: Readonly<Record<CellFormat, number>> = {
   BYTES: 0,
 };
 const OFFSETS_START = 16;
+/** For each unit of UTF-16. */
+const UTF8_BYTES_MAX = 3;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -117,7 +119,8 @@ export class Cells {
   }
 
   addText(text: string): void {
-    this.addBytes(encoder.encode(text));
+    const at = this.begin(UTF8_BYTES_MAX * text.length);
+    this.finish(at + encoder.encodeInto(text, this.bytes.subarray(at)).written);
   }
 
   /** Appends a null to BYTES. */

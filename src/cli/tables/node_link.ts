@@ -10,6 +10,7 @@ import type { RowBatch } from "./row_batch.ts";
 
 /** With this delay between attempts, a lost connection is given up after a few seconds. */
 const RECONNECT_MS = 50;
+const SET = batchWord("SET");
 const encoder = new TextEncoder();
 
 /** The values of some fields of a hash. An absent field is null. */
@@ -60,9 +61,12 @@ export class NodeLink {
 
   /** Stores the batch's one column as the keys' strings. */
   async setStrings({ keys, columns: [values] }: RowBatch): Promise<void> {
-    this.#commands.clear();
+    const commands = this.#commands;
+    commands.clear();
     for (let row = 0; row < keys.count; row++) {
-      addCommand(this.#commands, ["SET", keys.bytesOf(row), values.bytesOf(row)]);
+      commands.entry(SET, 3);
+      commands.key(keys.bytes, keys.startOf(row), keys.endOf(row));
+      commands.bulk(values.bytes, values.startOf(row), values.endOf(row));
     }
     await this.#send("SET");
   }

@@ -38,8 +38,14 @@ interface Levels {
   readonly max: number;
 }
 
+interface Dictionary {
+  readonly cells: Cells;
+  /** The room for the indexes of each step in turn. */
+  readonly indexes: Int32Array;
+}
+
 /** DuckDB writes pages of 100 MB, which take several times as much once they are decoded. */
-const STEP_VALUES = 32_768;
+const STEP_VALUES = 8192;
 /** By level: a step that has only this level, as one without nulls does. */
 const EQUAL_LEVELS: Int32Array[] = [];
 
@@ -51,13 +57,14 @@ export function* chunkPages(
   type: ValueType,
 ): Generator<LevelPage> {
   const pages = storedPages(file, chunk);
-  let dictionary: Cells | null = null;
+  let dictionary: Dictionary | null = null;
   for (let left = chunk.valueCount; left > 0;) {
     const page = pages.next().value;
     const { header } = page;
     if (header.type === "DICTIONARY_PAGE") {
       if (dictionary !== null) throw new Error("a row group has several dictionaries");
-      dictionary = readDictionary(page, schemaPath.at(-1)!, type);
+      const cells = readDictionary(page, schemaPath.at(-1)!, type);
+      dictionary = { cells, indexes: new Int32Array(Math.min(STEP_VALUES, left)) };
     } else if (header.type === "DATA_PAGE" || header.type === "DATA_PAGE_V2") {
       const { num_values: count, encoding } = header.data_page_header ??
         header.data_page_header_v2!;
@@ -80,7 +87,7 @@ function readDictionary({ header, body }: StoredPage, leaf: SchemaTree, type: Va
 interface Layout {
   readonly count: number;
   readonly encoding: Encoding;
-  readonly dictionary: Cells | null;
+  readonly dictionary: Dictionary | null;
 }
 
 function* steps(
@@ -148,10 +155,11 @@ function* levelSteps({ bytes, max }: Levels, count: number): Generator<Int32Arra
   }
 }
 
-function indexReader(bytes: Uint8Array, dictionary: Cells | null): (count: number) => Page {
-  if (!dictionary?.count) throw new Error("a page refers to a missing dictionary");
+function indexReader(bytes: Uint8Array, dictionary: Dictionary | null): (count: number) => Page {
+  if (!dictionary?.cells.count) throw new Error("a page refers to a missing dictionary");
+  const { cells, indexes } = dictionary;
   const runs = new RunReader(bytes.subarray(1), bytes[0]);
-  return (count) => ({ cells: dictionary, indexes: runs.read(count, dictionary.count - 1) });
+  return (count) => ({ cells, indexes: runs.read(count, cells.count - 1, indexes) });
 }
 
 function countOf(levels: Int32Array, level: number): number {

@@ -30,22 +30,21 @@ export class RunReader {
     this.#paddedMask = 256 ** Math.ceil(bitWidth / 8) - 1 | 0;
   }
 
-  /** Returns the next `count` values. Throws if the bytes have fewer, or one above `max`. */
-  read(count: number, max: number): Int32Array {
-    const values = new Int32Array(count);
+  /** Returns the next `count` values, in `room`. Throws if the bytes have fewer, or one above `max`. */
+  read(count: number, max: number, room: Int32Array = new Int32Array(count)): Int32Array {
+    const values = room.subarray(0, count);
     for (let done = 0; done < count;) {
       if (this.#left === 0) this.#startRun();
       const end = Math.min(done + this.#left, count);
       const bitCount = (this.#isPacked ? end - done : 1) * this.bitWidth;
       if (this.#bitOffset + bitCount > 8 * this.#end) throw new Error("a page ends too early");
       if (this.#isPacked) {
-        this.#unpack(values, done, end);
+        this.#unpack(values, done, end, max);
         this.#bitOffset += bitCount;
-      } else values.fill(this.#repeatedValue(), done, end);
+      } else values.fill(checked(this.#repeatedValue(), max), done, end);
       this.#left -= end - done;
       done = end;
     }
-    if (max < this.#mask >>> 0) checkRange(values, max);
     return values;
   }
 
@@ -83,7 +82,7 @@ export class RunReader {
     return value;
   }
 
-  #unpack(into: Int32Array, start: number, end: number): void {
+  #unpack(into: Int32Array, start: number, end: number, max: number): void {
     const { view } = this.#reader;
     const width = this.bitWidth;
     const mask = this.#mask;
@@ -91,15 +90,14 @@ export class RunReader {
     let shift = this.#bitOffset & 7;
     for (let i = start; i < end; i++) {
       const high = shift + width > 32 ? view.getUint8(at + 4) << 32 - shift : 0;
-      into[i] = (view.getUint32(at, true) >>> shift | high) & mask;
-      at += shift + width >> 3;
+      into[i] = checked((view.getInt32(at, true) >>> shift | high) & mask, max);
+      at = at + (shift + width >> 3) | 0;
       shift = shift + width & 7;
     }
   }
 }
 
-function checkRange(values: Int32Array, max: number): void {
-  for (let i = 0; i < values.length; i++) {
-    if (values[i] >>> 0 > max) throw new Error(TOO_HIGH);
-  }
+function checked(value: number, max: number): number {
+  if (value >>> 0 > max) throw new Error(TOO_HIGH);
+  return value;
 }

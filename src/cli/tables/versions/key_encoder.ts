@@ -29,6 +29,11 @@ export class KeyEncoder {
         ? new Cells("BYTES")
         : WordBuffer.of(BLOCK_ROWS_MAX * INTEGER_KEY_BYTES)
     );
+    const [first] = this.#parts;
+    if (keys.length > 1 || first instanceof Cells) return;
+    // One column of integers already has the keys' form.
+    this.words = first;
+    for (let row = 0; row <= BLOCK_ROWS_MAX; row++) this.starts[row] = 2 * row;
   }
 
   /** Reads the next rows. Throws a `KeyError`. */
@@ -42,6 +47,7 @@ export class KeyEncoder {
       } else readIntegers(this.keys[i], cursors[i], count, part);
       bytes += part instanceof Cells ? part.length : count * INTEGER_KEY_BYTES;
     }
+    if (this.words === parts[0]) return;
     this.words = this.words.withCapacity(bytes);
     const { view } = this.words;
     let to = 0;
@@ -79,11 +85,14 @@ function readIntegers(
   column: TableColumn,
   cursor: ColumnCursor,
   count: number,
-  { i32 }: WordBuffer,
+  { i32, u8 }: WordBuffer,
 ): void {
   const readNarrow = widthOf(column.type) < 8 ? numberReader(column.type, false)! : null;
   cursor.visit(count, ({ cells, indexes }, start, end, done) => {
-    const { view } = cells;
+    const { view, bytes, width } = cells;
+    if (indexes === null && readNarrow === null && width === INTEGER_KEY_BYTES) {
+      return u8.set(bytes.subarray(width * start, width * end), width * done);
+    }
     for (let i = start; i < end; i++) {
       const row = done + i - start;
       const index = indexes === null ? i : indexes[i];

@@ -3,7 +3,7 @@ import type { PageDirectory } from "../../../tables/page_directory.ts";
 import { FIRST_END, type PageScheme } from "../../../tables/page_format.ts";
 import type { RowLayout } from "../../../tables/row_layout.ts";
 import { copyWords, WordBuffer } from "../../../tables/word_buffer.ts";
-import { Partition } from "./partition.ts";
+import { Partition, type SortedRows } from "./partition.ts";
 import { PARTITIONS, type Shuffle } from "./shuffle.ts";
 
 export interface BuiltPage {
@@ -23,13 +23,14 @@ export function* buildPages(
   const page = new OpenPage(scheme, layout);
   for (let partition = 0; partition < PARTITIONS; partition++) {
     const sorted = rows.sort(partition, directory);
-    let next = page.fill(rows.words, sorted, 0);
-    while (next < sorted.length) {
+    let next = page.fill(sorted, 0);
+    while (next < sorted.starts.length) {
       yield page.close();
-      next = page.fill(rows.words, sorted, next);
+      page.startNext();
+      next = page.fill(sorted, next);
     }
   }
-  while (page.number < scheme.pageCount) yield page.close();
+  for (; page.number < scheme.pageCount; page.startNext()) yield page.close();
 }
 
 /** A page's rows may come from several partitions. */
@@ -38,48 +39,52 @@ class OpenPage {
   #words: WordBuffer;
   #end: number;
   #rowCount = 0;
-  /** The first bin whose end is not yet known. */
-  #bin = 0;
 
   constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {
     this.#words = WordBuffer.of(4 * scheme.headerWords);
     this.#end = scheme.headerWords;
   }
 
-  /** Adds the rows from `sorted[next]` on, and returns the index of the first on a later page. */
-  fill(from: WordBuffer, sorted: Int32Array, next: number): number {
-    const { scheme, layout: { rowWords } } = this;
-    for (; next < sorted.length; next++) {
-      const start = sorted[next];
-      const bin = from.i32[start - 1];
-      if (bin >> scheme.binBits !== this.number) break;
-      this.#endBins(bin & scheme.binMask);
-      const words = rowWords || from.i32[start];
-      this.#words = this.#words.withCapacity(4 * (this.#end + words), 4 * this.#end);
-      copyWords(from, start, start + words, this.#words, this.#end);
-      this.#end += words;
-      this.#rowCount++;
+  /** Adds the rows from `first` on, and returns the index of the first on a later page. */
+  fill({ words: from, starts, places }: SortedRows, first: number): number {
+    const { scheme: { binBits, binMask }, layout: { rowWords }, number } = this;
+    let next = first;
+    let end = this.#end;
+    for (; next < starts.length && places[next] >> binBits === number; next++) {
+      end += rowWords || from.i32[starts[next]];
     }
+    const page = this.#words.withCapacity(4 * end, 4 * this.#end);
+    let at = this.#end;
+    for (let row = first; row < next; row++) {
+      const start = starts[row];
+      const words = rowWords || from.i32[start];
+      copyWords(from, start, start + words | 0, page, at);
+      at = at + words | 0;
+      page.i32[FIRST_END + (places[row] & binMask)] = at;
+    }
+    this.#words = page;
+    this.#end = end;
+    this.#rowCount += next - first;
     return next;
   }
 
   close(): BuiltPage {
     const { number, scheme } = this;
-    this.#endBins(scheme.binMask + 1);
-    scheme.seal(this.#words.i32, 0, number);
-    const page = {
-      number,
-      bytes: this.#words.u8.subarray(0, 4 * this.#end),
-      rowCount: this.#rowCount,
-    };
-    this.number++;
-    this.#end = scheme.headerWords;
-    this.#rowCount = 0;
-    this.#bin = 0;
-    return page;
+    const { i32, u8 } = this.#words;
+    // An empty bin still has 0, and ends where the one before it does.
+    let end = scheme.headerWords;
+    for (let at = FIRST_END; at < scheme.headerWords; at++) {
+      end = Math.max(end, i32[at]);
+      i32[at] = end;
+    }
+    scheme.seal(i32, 0, number);
+    return { number, bytes: u8.subarray(0, 4 * this.#end), rowCount: this.#rowCount };
   }
 
-  #endBins(end: number): void {
-    for (; this.#bin < end; this.#bin++) this.#words.i32[FIRST_END + this.#bin] = this.#end;
+  startNext(): void {
+    this.number++;
+    this.#end = this.scheme.headerWords;
+    this.#rowCount = 0;
+    this.#words.i32.fill(0, 0, this.#end);
   }
 }
