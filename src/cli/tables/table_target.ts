@@ -16,8 +16,6 @@ import type { RowBatch } from "./row_batch.ts";
 
 export const CALL_BYTES = 1_048_576;
 const CALL_BYTES_MAX = 1.5 * CALL_BYTES;
-/** Two calls keep a node and the loader busy. Four are no faster, and raise its readers' p99 by half. */
-const CALLS_PER_NODE = 2;
 /** How long a call is repeated after its first failure. */
 const FAILOVER_MS_MAX = REDIRECT_RETRIES_MAX * REDIRECT_RETRY_MS;
 const AT_QUORUM: readonly string[] = ["CLIENT", "CONSISTENCY", "QUORUM"];
@@ -28,6 +26,8 @@ export type BatchTask = (batch: RowBatch, link: NodeLink) => Promise<void>;
 export class TableTarget implements Disposable {
   /** It runs before each call, and ends the run by throwing. */
   beforeCall: () => Promise<void> | void = () => {};
+  /** Two calls keep a node and the loader busy. Four are no faster, and raise its readers' p99 by half. */
+  callsPerNode: number = 2;
   readonly #seed: Endpoint;
   readonly #watch: ClusterWatch | null;
   /** The command for each new connection. */
@@ -73,7 +73,7 @@ export class TableTarget implements Disposable {
       for await (const batch of batches) {
         for (const [node, part] of this.#split(batch)) {
           const calls = running.getOrInsert(node, []);
-          if (calls.length === CALLS_PER_NODE) await calls.shift();
+          if (calls.length === this.callsPerNode) await calls.shift();
           if (errors.length > 0) throw errors[0];
           await this.beforeCall();
           calls.push(this.#call(node, part, task).catch((error) => void errors.push(error)));

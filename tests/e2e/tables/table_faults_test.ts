@@ -48,6 +48,19 @@ Deno.test("readers on several workers never mix versions, or fail, during refres
   assert.ok(seen.size > 6, `${[...seen]}`);
 });
 
+Deno.test("a refresh spares the readers a second connection of the loader", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  const connectionsOf = async (night: number): Promise<number> => {
+    await ask(server, "CONFIG", "RESETSTAT");
+    await table(0, server, ...loadOf(folder, night, ROWS, 200));
+    const stats = String(await ask(server, "INFO", "stats"));
+    return Number(/total_connections_received:(\d+)/.exec(stats)![1]);
+  };
+  const firstCount = await connectionsOf(1);
+  assert.equal(await connectionsOf(2), firstCount - 1);
+});
+
 Deno.test(
   "a killed or interrupted load leaves the served version",
   needsUnix("signals"),

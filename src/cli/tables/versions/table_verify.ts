@@ -12,7 +12,6 @@ import { ProgressLine } from "../../transfer/progress_line.ts";
 import { SkippedKeys } from "../../transfer/skipped_keys.ts";
 import { RowRate } from "../row_rate.ts";
 import { Table } from "../table.ts";
-import { BatchSize } from "./batch_size.ts";
 import { EncodedVersion } from "./encoded_version.ts";
 import { type ServerOptions, TableClient } from "./table_client.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
@@ -49,7 +48,7 @@ export async function verifyTable(
   await version.read({ ...options, allowsTies: true });
   const scheme = new PageScheme(stored.id, stored.pageCount, schema.binBits);
   const comparison = new PageComparison(version.layout, scheme);
-  const batches = version.batches(schema, new RowRate(), new BatchSize());
+  const batches = version.batches(schema, new RowRate());
   await client.target.run(batches, async (batch, link) => {
     for (const [i, page] of (await link.getStrings(batch)).entries()) {
       const number = Number(batch.keys.textOf(i).split(":").at(-1));
