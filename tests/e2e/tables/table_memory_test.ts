@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import { type Argument, connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import { BY_ID, nightFile, packedIds, table } from "../../support/data/versioned_tables.ts";
+import {
+  BY_ID,
+  nightFile,
+  packedIds,
+  table,
+  tableKeys,
+} from "../../support/data/versioned_tables.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, untilReply } from "../../support/servers/node_group.ts";
@@ -24,6 +30,16 @@ function readOf(count: number, ...options: string[]): Argument[] {
   const values = Array.from({ length: count }, (_, i) => BigInt(i % ROWS));
   return ["TABLE.GET", "users", ...options, "PACKED", `${count}`, packedIds(values)];
 }
+
+Deno.test("the loader's pages fit the store's slots of 4 KiB", async () => {
+  await using server = await serverWithRows(40);
+  const pages = (await tableKeys(server)).filter((key) => /:\d+$/.test(key));
+  const usages: number[] = [];
+  for (const page of pages) usages.push(await ask(server, "MEMORY", "USAGE", page) as number);
+  // A key in the next size class takes over 300 bytes more than 4 KiB.
+  const largest = Math.max(...usages);
+  assert.ok(largest >= 4096 && largest < 4096 + 128, `the pages take ${usages}`);
+});
 
 Deno.test("a large read lets others run between its steps", async () => {
   await using server = await serverWithRows(8);

@@ -6,6 +6,7 @@ import { PARTITIONS, Shuffle } from "../../../src/cli/tables/versions/shuffle.ts
 import {
   isDirectory,
   PageDirectory,
+  sliceOf,
   type StoredDirectory,
 } from "../../../src/tables/page_directory.ts";
 import { hashOf, headerWordsOf } from "../../../src/tables/page_format.ts";
@@ -62,6 +63,18 @@ Deno.test("PageDirectory gives any hash a page, in the order of the hashes", () 
     assert.deepEqual(places, places.toSorted());
     assert.equal(places[0], 0);
     assert.equal(places.at(-1), (plan.pageCount << plan.binBits) - 1);
+  });
+  fc.assert(holds, { numRuns: 60 });
+});
+
+Deno.test("PageDirectory finds a slice's page, however unequal the pages are", () => {
+  const counts = fc.array(fc.constantFrom(1, 2, 64, 255), { minLength: 1, size: "large" });
+  const holds = fc.property(counts, fc.int32Array({ size: "large" }), (counts, hashes) => {
+    const pages = counts.flatMap((count, page) => new Array<number>(count).fill(page));
+    const pageSlices = Uint8Array.from(counts).toBase64();
+    const plan = { pageCount: counts.length, binBits: 0, sliceCount: pages.length, pageSlices };
+    const expected = hashes.map((hash) => pages[Math.floor(sliceOf(hash, pages.length))]);
+    assert.deepEqual(placesOf(plan, hashes), expected);
   });
   fc.assert(holds, { numRuns: 60 });
 });
