@@ -90,6 +90,22 @@ Deno.test("a key of several columns is given row by row, or in one buffer per co
   assert.match(`${await ask(server, ...GET, "IDS", "a")}`, /^-ERR the table's key has 2 columns/);
 });
 
+Deno.test("packed strings of any length find their rows, in a call of several steps", async () => {
+  const id = Array.from({ length: 5000 }, (_, i) => i === 0 ? "" : `${i}`.padEnd(i % 23, "\x01"));
+  await using server = await serverWith({ id, x: id.map((_, i) => i) }, ...BY_ID);
+  using client = await connect(server.port);
+  const read = (count: number, texts: string): Promise<unknown> =>
+    client.command(...GET, "FP64", "PACKED", `${count}`, texts);
+  const wanted = id.map((text) => `${text}\0${text}?\0`).join("");
+  const [matrix] = await read(2 * id.length, wanted) as Uint8Array[];
+  const values = [...new Float64Array(Uint8Array.from(matrix).buffer)];
+  assert.deepEqual(values, id.flatMap((_, i) => [i, NaN]));
+  for (const texts of ["abc\0", "a\0b", "a\0bcde", "a\0b\0c\0", "a\0b\0c"]) {
+    const reply = await client.command(...GET, "PACKED", "2", texts);
+    assert.match(`${plain(reply)}`, /^-ERR buffer 1 of PACKED does not hold 2 strings/, texts);
+  }
+});
+
 Deno.test("a wrong call is an error that names its cause", async () => {
   await using server = await serverWith(USERS);
   const errors: Record<string, RegExp> = {
