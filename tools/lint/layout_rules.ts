@@ -197,6 +197,7 @@ const PORTABILITY_FILES: readonly string[] = [
   "shared_lock.ts",
   "short_lived.ts",
   "sleep.ts",
+  "backoff.ts",
   "second_timer.ts",
   "stopwatch.ts",
   "id_map.ts",

@@ -100,6 +100,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "kept_classes.ts",
     "id_map.ts",
     "sleep.ts",
+    "backoff.ts",
     "second_timer.ts",
     "file_errors.ts",
     "file_replacement.ts",
