@@ -8,7 +8,7 @@
 import { CLUSTER_COMPACT_BYTES_MIN, CLUSTER_COMPACT_RECORDS_MIN, DOWN_MS } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";
-import { StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
+import { type GivesWay, StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
 import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
 import type { NodeOptions } from "./node_options.ts";
 import type { CommittedRecord } from "./replication/batch.ts";
@@ -48,6 +48,8 @@ const SNAPSHOT_INTERVAL_MS_MIN = 1000;
 const LOADING_FACTOR = 2;
 /** Writers wait for a snapshot while the log is this many times larger than the data. */
 const OUTGROWN_FACTOR = 4;
+/** A routine snapshot gives way to clients while writers keep this share of their space in the log. */
+const UNHURRIED_SHARE = 2 / 3;
 const POLL_MS = 2;
 /** A failed snapshot is retried early once the data has shrunk to this fraction of its size. */
 const SHRUNK_SHARE = 0.8;
@@ -59,6 +61,9 @@ const DELETION_WAIT_MS = 500;
 const EXHAUSTED_MS = 5000;
 /** A wait for space is over if no writer has reported it for this long. */
 const WAIT_OVER_MS = 1000;
+
+/** Nobody waits for a routine snapshot, which only shortens the log. */
+type Need = "awaited" | "routine";
 
 export interface CompactorOptions
   extends
@@ -80,6 +85,8 @@ export class LogCompactor {
   readonly #options: CompactorOptions;
   /** The usage at the last poll, plus the batches committed since. */
   #usage: StorageUsage = { logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity };
+  /** The bytes by which the log may grow before writers wait. */
+  #roomBytes: number = Infinity;
   #snapshotBytes = 0;
   /** The log sequence of the last snapshot since this node became primary, or -1. */
   #snapshotSequence = -1;
@@ -152,8 +159,9 @@ export class LogCompactor {
       this.#warnings.check(this.#usage, this.#snapshotBytes, nextBytes);
     }
     const hasShrunk = this.#options.store.uncompressedBytes() < this.#failedAtBytes * SHRUNK_SHARE;
-    if ((nowMs >= this.#retryAtMs || hasShrunk) && this.#checkSnapshotDue(nowMs)) {
-      this.#runInBackground("save a snapshot of the shard group", () => this.#compact());
+    const need = nowMs >= this.#retryAtMs || hasShrunk ? this.#checkSnapshotDue(nowMs) : null;
+    if (need !== null) {
+      this.#runInBackground("save a snapshot of the shard group", () => this.#compact(need));
     } else if (nowMs >= this.#pollAtMs) {
       this.#runInBackground("read the storage usage", () => this.#pollUsage());
     }
@@ -161,7 +169,7 @@ export class LogCompactor {
 
   /** Saves a snapshot and trims the log. Returns an error message, or null. */
   compact(): Promise<string | null> {
-    return this.#enqueue(() => this.#compact());
+    return this.#enqueue(() => this.#compact("awaited"));
   }
 
   /**
@@ -196,17 +204,17 @@ export class LogCompactor {
     }
   }
 
-  #checkSnapshotDue(nowMs: number): boolean {
+  #checkSnapshotDue(nowMs: number): Need | null {
     const { ring, heartbeats } = this.#options, { logBytes, logRecords } = this.#usage;
     const peers = heartbeats.peers(nowMs);
     if (logBytes > Math.max(this.#freeLogBytes(WRITABLE_SHARE), ring.capacityBytes >> 3)) {
-      return true;
+      return "awaited";
     }
     if (nowMs - this.#finishedAtMs >= SNAPSHOT_INTERVAL_MS_MIN) {
       const isRequested = peers.some(({ needsSnapshotAfter = -Infinity }) =>
         needsSnapshotAfter >= this.#snapshotSequence
       );
-      if (isRequested || this.shortage !== null) return true;
+      if (isRequested || this.shortage !== null) return "awaited";
       const isMissing = this.#isSpaceMissing;
       this.#isSpaceMissing = false;
       // A write that still does not fit the trimmed log never will.
@@ -214,16 +222,17 @@ export class LogCompactor {
         this.#setShortage("the storage limit leaves no space for a write");
         this.#wasSpaceMissing = false;
         this.#finishedAtMs = nowMs;
-        return false;
+        return null;
       }
       this.#wasSpaceMissing = isMissing;
-      if (isMissing) return true;
+      if (isMissing) return "awaited";
     }
     const factor = peers.some(({ role }) => role === "loading") ? LOADING_FACTOR : 1;
     const recordsMin = this.#snapshotBytes / RECORD_REPLAY_BYTES;
-    return logBytes + ring.patchReplayBytes >=
+    const hasGrown = logBytes + ring.patchReplayBytes >=
         factor * Math.max(CLUSTER_COMPACT_BYTES_MIN, this.#snapshotBytes) ||
       logRecords >= factor * Math.max(CLUSTER_COMPACT_RECORDS_MIN, recordsMin);
+    return hasGrown ? "routine" : null;
   }
 
   /**
@@ -260,15 +269,19 @@ export class LogCompactor {
       const bytesMax = Math.max(2 * CLUSTER_COMPACT_BYTES_MIN, OUTGROWN_FACTOR * dataBytes);
       room = Math.min(room, bytesMax - logBytes);
     }
+    this.#roomBytes = room;
     ring.setSpace(Math.min(Number.MAX_SAFE_INTEGER, ring.number("bytes") + room));
   }
 
-  #compact(): Promise<void> {
+  #compact(need: Need): Promise<void> {
+    const roomBytesMin = UNHURRIED_SHARE * this.#roomBytes;
+    const givesWay = (): boolean =>
+      need === "routine" && this.#pendingTasks === 1 && this.#roomBytes >= roomBytesMin;
     const openGate = this.#options.store.renameGate.close();
-    return this.#saveAndTrim(openGate).finally(openGate);
+    return this.#saveAndTrim(openGate, givesWay).finally(openGate);
   }
 
-  async #saveAndTrim(onScanned: () => void): Promise<void> {
+  async #saveAndTrim(onScanned: () => void, givesWay: GivesWay): Promise<void> {
     const { snapshots, member, sender, slots, catalog, store, ring } = this.#options;
     const isPrimary = () => member.role === "primary";
     if (!isPrimary() || !await commitRenames(store, sender)) throw new Error(NOT_PRIMARY);
@@ -284,7 +297,7 @@ export class LogCompactor {
         // The scan may have seen changes that are not committed yet.
         const isCommitted = await sender.flush() && member.last.epoch.id === last.epoch.id;
         return isCommitted ? { records, coveredBy: member.last.sequence, slots: entries } : null;
-      });
+      }, givesWay);
       if (bytes === null) throw new Error(NOT_PRIMARY);
       this.#snapshotBytes = bytes;
       this.#snapshotSequence = last.sequence;

@@ -61,6 +61,9 @@ export interface CleanUpRules {
   confirm(): Promise<boolean>;
 }
 
+/** Whether a snapshot's transfer may rest now, so that it does not delay clients. */
+export type GivesWay = () => boolean;
+
 /** A shard group's snapshot storage. All methods throw on failure. */
 export interface GroupSnapshots {
   /** The position and size of the latest snapshot; null if there is none. */
@@ -73,7 +76,11 @@ export interface GroupSnapshots {
    * Saves the store and returns the snapshot's size. `position` is called after the store has been
    * scanned; if it returns null, so does this method, and nothing is saved.
    */
-  save(id: string, position: () => Promise<SnapshotPosition | null>): Promise<number | null>;
+  save(
+    id: string,
+    position: () => Promise<SnapshotPosition | null>,
+    givesWay?: GivesWay,
+  ): Promise<number | null>;
   /** Deletes superseded snapshots and the remains of interrupted uploads. */
   cleanUp(rules: CleanUpRules): Promise<void>;
   deleteAll(): Promise<void>;

@@ -6,7 +6,7 @@
 /** The message bytes between two collections of the young generation. */
 const MINOR_BYTES = 2 * 2 ** 20;
 /** A message of this size arrives so slowly that its buffers reach the old generation. */
-const LARGE_BYTES_MIN = 262_144;
+export const LARGE_BYTES_MIN = 262_144;
 /** The bytes of such messages between two full collections. */
 const MAJOR_BYTES = 16 * 2 ** 20;
 

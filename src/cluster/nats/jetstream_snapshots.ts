@@ -7,6 +7,7 @@ import { recover } from "../../wal/recovery/recovery.ts";
 import type {
   BackupManifest,
   CleanUpRules,
+  GivesWay,
   GroupSnapshots,
   Seed,
   SnapshotPosition,
@@ -91,6 +92,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
   async save(
     id: string,
     findPosition: () => Promise<SnapshotPosition | null>,
+    givesWay?: GivesWay,
   ): Promise<number | null> {
     const { snapshotStore, disk, walk } = this.#options, temporaryName = await walk();
     try {
@@ -100,7 +102,7 @@ export class JetStreamSnapshots implements GroupSnapshots {
       const file = disk.openToRead(temporaryName);
       try {
         const name = temporaryName.replace(/\.tmp$/, "");
-        return (await snapshotStore.upload(file, { id, name, ...position }, version))
+        return (await snapshotStore.upload(file, { id, name, ...position }, version, givesWay))
           .bytes;
       } finally {
         file.close();

@@ -11,11 +11,14 @@ import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
 import {
   type CleanUpRules,
+  type GivesWay,
   SnapshotCorrupt,
   type SnapshotPosition,
   StorageFull,
 } from "../migration/group_snapshots.ts";
+import { Backoff } from "../../runtime/backoff.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { LARGE_BYTES_MIN } from "./buffer_garbage.ts";
 import { messageOf } from "./error_log.ts";
 import {
   CODE,
@@ -27,8 +30,8 @@ import {
 } from "./jetstream_api.ts";
 import { StreamConsumer } from "./stream_consumer.ts";
 
-/** The chunks of a snapshot that are uploaded concurrently. */
-const SNAPSHOT_CHUNKS_IN_FLIGHT = 4;
+/** The chunks that are uploaded at once. */
+const ROUND_CHUNKS = 8;
 
 export interface SnapshotManifest extends SnapshotPosition {
   readonly id: string;
@@ -42,7 +45,9 @@ export interface SnapshotManifest extends SnapshotPosition {
 }
 
 type ManifestFields = Pick<SnapshotManifest, "id" | "name" | "records" | "coveredBy" | "slots">;
+type StoredChunks = Pick<SnapshotManifest, "first" | "pieces" | "bytes" | "checksum">;
 
+const NEVER: GivesWay = () => false;
 const LATEST = "latest";
 const EXPECTED_SUBJECT_SEQUENCE = "Nats-Expected-Last-Subject-Sequence";
 const PUBLISH_TIMEOUT_MS = 10_000;
@@ -70,7 +75,8 @@ export class SnapshotStore {
     this.#jetStream = jetStream;
     this.#stream = stream;
     this.#subject = subject;
-    this.#chunkBytes = chunkBytes;
+    // Larger chunks would stop this thread for full garbage collections when they are read back.
+    this.#chunkBytes = Math.min(chunkBytes, LARGE_BYTES_MIN - 1);
     this.#restore = restore;
   }
 
@@ -99,16 +105,24 @@ export class SnapshotStore {
    * Uploads a snapshot file. A snapshot with `records` becomes the latest only if `version()` still
    * returns `version`, so that a deposed primary cannot replace its successor's snapshot.
    */
-  async upload(file: DiskFile, fields: ManifestFields, version: number): Promise<SnapshotManifest> {
+  async upload(
+    file: DiskFile,
+    fields: ManifestFields,
+    version: number,
+    givesWay: GivesWay = NEVER,
+  ): Promise<SnapshotManifest> {
     for (let attempt = 1;; attempt++) {
       // A chunk of a failed attempt may still arrive, so each attempt has its own subject.
       const id = attempt === 1 ? fields.id : `${fields.id}-${attempt}`;
       this.#uploading.add(id);
       let isPublishing = false;
       try {
-        const chunks = await this.#transfer((jetStream) => this.#uploadChunks(jetStream, file, id));
+        const chunks = await this.#transfer(
+          (jetStream) => this.#uploadChunks(jetStream, file, id, givesWay),
+          NEVER,
+        );
         const manifest = { ...fields, id, ...chunks };
-        await this.download(manifest, null);
+        await this.download(manifest, null, givesWay);
         isPublishing = true;
         if (fields.records === null) await this.#publish(this.#noteSubject(fields.id), manifest);
         else await this.#publishLatest(manifest, version);
@@ -127,46 +141,61 @@ export class SnapshotStore {
     }
   }
 
-  #transfer<Result>(run: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
-    return this.#jetStream.transfer((connection) => run({ ...this.#jetStream, connection }));
+  #transfer<Result>(
+    run: (jetStream: JetStream) => Promise<Result>,
+    givesWay: GivesWay,
+  ): Promise<Result> {
+    const jetStream = this.#jetStream;
+    return jetStream.transfer((connection) => run({ ...jetStream, connection }), givesWay);
   }
 
-  async #uploadChunks(jetStream: JetStream, file: DiskFile, id: string) {
-    const subject = this.#pieceSubject(id), size = file.sizeBytes();
-    const inFlight: Promise<number>[] = [], buffers: Uint8Array[] = [];
-    let first = 0, pieces = 0, checksum = 0;
-    const settle = async () => {
-      const sequence = await inFlight.shift()!;
-      first ||= sequence;
-    };
-    try {
-      for (let at = 0; at < size; at += this.#chunkBytes) {
-        // A buffer is reused once its chunk has been acknowledged.
-        const buffer = buffers[pieces % SNAPSHOT_CHUNKS_IN_FLIGHT] ??= new Uint8Array(
-          this.#chunkBytes,
-        );
-        const bytes = buffer.subarray(0, size - at);
-        if (file.read(bytes, at) !== bytes.length) {
-          throw new Error("the snapshot file is truncated");
-        }
-        checksum = crc32(bytes, checksum);
-        pieces++;
-        inFlight.push(publish(jetStream, subject, bytes, PUBLISH_TIMEOUT_MS));
-        // Prevents an unhandled rejection while an earlier chunk is awaited.
-        inFlight.at(-1)!.catch(() => {});
-        if (inFlight.length >= SNAPSHOT_CHUNKS_IN_FLIGHT) await settle();
-      }
-      while (inFlight.length > 0) await settle();
-    } finally {
-      await Promise.allSettled(inFlight);
+  async #uploadChunks(
+    jetStream: JetStream,
+    file: DiskFile,
+    id: string,
+    givesWay: GivesWay,
+  ): Promise<StoredChunks> {
+    const subject = this.#pieceSubject(id);
+    const size = file.sizeBytes();
+    const buffer = new Uint8Array(Math.min(size, ROUND_CHUNKS * this.#chunkBytes));
+    const backoff = new Backoff();
+    const stored = { first: 0, pieces: 0, bytes: size, checksum: 0 };
+    for (let at = 0; at < size; at += buffer.length) {
+      const bytes = buffer.subarray(0, size - at);
+      if (file.read(bytes, at) !== bytes.length) throw new Error("the snapshot file is truncated");
+      stored.checksum = crc32(bytes, stored.checksum);
+      const sentAtMs = performance.now();
+      const sequences = await this.#publishChunks(jetStream, subject, bytes);
+      stored.first ||= sequences[0];
+      stored.pieces += sequences.length;
+      if (givesWay()) await backoff.restAfter(sentAtMs);
     }
-    return { first, pieces, bytes: size, checksum };
+    return stored;
+  }
+
+  /** Returns the chunks' sequences. Even if one fails, it waits for all. */
+  async #publishChunks(
+    jetStream: JetStream,
+    subject: string,
+    bytes: Uint8Array,
+  ): Promise<number[]> {
+    const sequences: Promise<number>[] = [];
+    for (let at = 0; at < bytes.length; at += this.#chunkBytes) {
+      const chunk = bytes.subarray(at, at + this.#chunkBytes);
+      sequences.push(publish(jetStream, subject, chunk, PUBLISH_TIMEOUT_MS));
+    }
+    await Promise.allSettled(sequences);
+    return Promise.all(sequences);
   }
 
   /**
    * Downloads a snapshot, or only verifies it if `into` is null. An interrupted download resumes.
    */
-  async download(manifest: SnapshotManifest, into: DiskFile | null): Promise<void> {
+  async download(
+    manifest: SnapshotManifest,
+    into: DiskFile | null,
+    givesWay: GivesWay = NEVER,
+  ): Promise<void> {
     const names = { stream: this.#stream, subject: this.#pieceSubject(manifest.id) };
     const damaged = (what: string) =>
       new SnapshotCorrupt(`the snapshot is ${what}`, manifest.records?.at(-1)?.sequence ?? 0);
@@ -189,7 +218,7 @@ export class SnapshotStore {
         } finally {
           consumer.stop();
         }
-      });
+      }, givesWay);
     }
     if (at !== manifest.bytes || checksum !== manifest.checksum) throw damaged("corrupt");
   }

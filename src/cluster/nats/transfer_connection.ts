@@ -1,11 +1,14 @@
 // A separate NATS connection for each snapshot transfer. On the node's main connection, appends and
 // heartbeats would queue behind megabytes of chunks, and the mandate could expire.
 import type { NatsConnection } from "@nats-io/transport-node";
+import { Backoff } from "../../runtime/backoff.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import type { GivesWay } from "../migration/group_snapshots.ts";
 import { type ConnectionOptions, connectNats, socketOf } from "./connection.ts";
 
 /** A download reads for this long, and then rests until the main connection has answered a ping. */
 const READ_MS = 10;
+const GIVING_WAY_READ_MS = 2;
 /** It also reads for this many round trips, so that resting costs little with a distant server. */
 const READ_ROUND_TRIPS = 4;
 /** A paused TLS socket keeps reading until the server's flow control stops it, after up to 32 MB. */
@@ -14,6 +17,7 @@ const REST_MS_MAX = 500;
 /** Runs a transfer on a connection that lasts as long as the transfer. */
 export type TransferRunner = <Result>(
   transfer: (connection: NatsConnection) => Promise<Result>,
+  givesWay: GivesWay,
 ) => Promise<Result>;
 
 /** Returns a runner that opens a connection for each transfer, or uses `main` if that fails. */
@@ -21,12 +25,12 @@ export function createTransferRunner(
   main: NatsConnection,
   options: ConnectionOptions,
 ): TransferRunner {
-  return async (transfer) => {
+  return async (transfer, givesWay) => {
     const own = await connectNear(main, options).catch((error) => {
       options.errors.report("open a connection for a snapshot, which may delay writes", error);
       return null;
     });
-    if (own !== null) readInSlices(own, main);
+    if (own !== null) readInSlices(own, main, givesWay);
     try {
       return await transfer(own ?? main);
     } finally {
@@ -39,8 +43,9 @@ export function createTransferRunner(
  * While one socket always has data, Deno serves the thread's other sockets only after seconds. The
  * acknowledgements of appends would wait that long, and with them every write.
  */
-function readInSlices(connection: NatsConnection, main: NatsConnection): void {
+function readInSlices(connection: NatsConnection, main: NatsConnection, givesWay: GivesWay): void {
   const socket = socketOf(connection)!;
+  const backoff = new Backoff();
   let restsAtMs = 0;
   let roundTripMs = Infinity;
   socket.on("data", async () => {
@@ -49,7 +54,9 @@ function readInSlices(connection: NatsConnection, main: NatsConnection): void {
     socket.pause();
     await Promise.race([main.flush().catch(() => {}), sleep(REST_MS_MAX)]);
     roundTripMs = Math.min(roundTripMs, performance.now() - nowMs);
-    restsAtMs = performance.now() + READ_MS + READ_ROUND_TRIPS * roundTripMs;
+    if (givesWay()) await backoff.restAfter(nowMs);
+    const readMs = givesWay() ? GIVING_WAY_READ_MS : READ_MS;
+    restsAtMs = performance.now() + readMs + READ_ROUND_TRIPS * roundTripMs;
     socket.resume();
   });
 }

@@ -38,3 +38,27 @@ Deno.test("a shard group's log and snapshots keep their JetStream names", {
   });
   assert.equal((await snapshots.find())?.id, "x");
 });
+
+Deno.test("a snapshot of many chunks gives way while it is stored, and comes back whole", {
+  ...needs("nats-server"),
+}, async () => {
+  await using servers = await NatsServers.start();
+  await using streams = await openStreams(servers.urls[0], "c", 1);
+  const disk = new SimulatedDisk();
+  const bytes = new Uint8Array(5_000_000).map((_, i) => i % 251);
+  const file = disk.create("file");
+  file.write(bytes, 0);
+  let askedCount = 0;
+  const fields = { id: "x", name: "n", records: [NO_RECORD], coveredBy: 4 };
+  const manifest = await streams.snapshots.upload(file, fields, 0, () => {
+    askedCount++;
+    return true;
+  });
+  assert.equal(manifest.pieces, 20);
+  assert.ok(askedCount >= 3, `${askedCount}`);
+  const copy = disk.create("copy");
+  await streams.snapshots.download(manifest, copy);
+  const copied = new Uint8Array(copy.sizeBytes());
+  copy.read(copied, 0);
+  assert.deepEqual(copied, bytes);
+});

@@ -14,11 +14,15 @@ import { NatsServers } from "../../support/servers/nats_servers.ts";
 const CHUNKS = 2000;
 const CHUNK_BYTES = 32_000;
 
-Deno.test("the main connection gets answers while a transfer has data waiting", {
-  ...needs("nats-server"),
-  sanitizeOps: false,
-  sanitizeResources: false,
-}, async () => {
+const OPTIONS = { ...needs("nats-server"), sanitizeOps: false, sanitizeResources: false };
+
+Deno.test("the main connection gets answers while a transfer has data waiting", OPTIONS, () => {
+  return checkDownload(false);
+});
+
+Deno.test("a transfer that gives way still gets all its data", OPTIONS, () => checkDownload(true));
+
+async function checkDownload(givesWay: boolean): Promise<void> {
   await using servers = await NatsServers.start();
   const config = {
     cluster: servers.urls,
@@ -46,7 +50,7 @@ Deno.test("the main connection gets answers while a transfer has data waiting", 
       Atomics.wait(sleeper, 0, 0, 1);
     }
     consumer.stop();
-  });
+  }, () => givesWay);
   let chunksPerAnswerMax = 0;
   while (received < CHUNKS) {
     // Let the main connection become idle, so that its answer needs a poll.
@@ -58,4 +62,4 @@ Deno.test("the main connection gets answers while a transfer has data waiting", 
   await download;
   assert.ok(chunksPerAnswerMax < CHUNKS / 5, `an answer waited for ${chunksPerAnswerMax} chunks`);
   await main.close();
-});
+}

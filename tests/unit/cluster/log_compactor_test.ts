@@ -1,6 +1,7 @@
-// How far the replication log may grow before the next snapshot would not fit in JetStream.
+// How far the replication log may grow before the next snapshot, and when that gives way to clients.
 import assert from "node:assert/strict";
 import { type CompactorOptions, LogCompactor } from "../../../src/cluster/log_compactor.ts";
+import type { GivesWay } from "../../../src/cluster/migration/group_snapshots.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { until } from "../../support/polling.ts";
 
@@ -29,4 +30,69 @@ Deno.test("LogCompactor leaves space for a snapshot that is larger than the log"
   assert.equal(await allowedMib(0), (100 - 8) / 2 * 0.75);
   // Half of the keys' size is absent names, so each logged byte may add two to the snapshot.
   assert.equal(await allowedMib(12), (100 - 8 - 12) / 3 * 0.75);
+});
+
+/** Returns a compactor with 16 MiB in the log and 48 MiB of space, and what each snapshot was given. */
+async function compactorWithFullLog(): Promise<[LogCompactor, GivesWay[]]> {
+  const rules: GivesWay[] = [];
+  let isPolled = false;
+  const ring = new Ring(createRingMemory(MIB));
+  ring.setSpace = () => {
+    isPolled = true;
+  };
+  const usage = { logBytes: 16 * MIB, logRecords: 1, logBytesMax: Infinity, freeBytes: Infinity };
+  const compactor = new LogCompactor({
+    ring,
+    store: {
+      uncompressedBytes: () => 16 * MIB,
+      unloggedNameBytes: () => 0,
+      renameGate: { close: () => () => {} },
+      watchRunningWrites: () => () => true,
+    },
+    settings: { maxmemoryBytes: 64 * MIB },
+    serverLog: () => {},
+    usage: () => Promise.resolve(usage),
+    heartbeats: { peers: () => [] },
+    member: { role: "primary" },
+    sender: { flush: () => Promise.resolve(true) },
+    slots: {},
+    catalog: { encode: () => [] },
+    snapshots: {
+      save(_id: string, _position: unknown, givesWay: GivesWay): Promise<never> {
+        rules.push(givesWay);
+        return new Promise(() => {});
+      },
+    },
+  } as unknown as CompactorOptions);
+  compactor.tick();
+  await until("the usage is polled", () => isPolled);
+  return [compactor, rules];
+}
+
+async function routineSnapshot(): Promise<[LogCompactor, GivesWay]> {
+  const [compactor, rules] = await compactorWithFullLog();
+  await until("a snapshot starts", () => {
+    compactor.tick();
+    return rules.length > 0;
+  });
+  return [compactor, rules[0]];
+}
+
+Deno.test("a routine snapshot gives way until writers have used a third of their space", async () => {
+  const [compactor, givesWay] = await routineSnapshot();
+  compactor.addBatch(15 * MIB);
+  assert.ok(givesWay());
+  compactor.addBatch(2 * MIB);
+  assert.ok(!givesWay());
+});
+
+Deno.test("a snapshot does not give way if somebody waits for it, or for the next", async () => {
+  const [compactor, givesWay] = await routineSnapshot();
+  assert.ok(givesWay());
+  void compactor.compact();
+  assert.ok(!givesWay());
+  const [other, rules] = await compactorWithFullLog();
+  void other.compact();
+  await until("a snapshot starts", () => rules.length > 0);
+  assert.ok(!rules[0]());
 });
