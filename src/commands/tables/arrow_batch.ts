@@ -1,7 +1,7 @@
 // Turns gathered rows into a record batch of Arrow, column by column.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { damagedList, ListValue } from "../../tables/list_value.ts";
-import { hasNullMark, NONE, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
+import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
 import { type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
 import { copyStrided, WordBuffer } from "../../tables/word_buffer.ts";
 import { type BatchTemplate, PAIR_WORDS } from "./arrow_messages.ts";
@@ -110,21 +110,19 @@ export class ArrowBatch {
     } else copyCells(rows, selected.at, width, this.#out, this.#addBuffer(count * width));
   }
 
-  #addTexts(rows: GatheredRows, { column, at, startAt }: SelectedColumn): void {
-    const { cells: { i32 }, plan: { words }, heap, bases, count } = rows;
+  #addTexts(rows: GatheredRows, selected: SelectedColumn): void {
+    const { heap, count } = rows;
     const out = this.#out;
-    const step = offsetWordsOf(column.type);
+    const step = offsetWordsOf(selected.column.type);
     let offset = this.#addBuffer(4 * step * (count + 1)) / 4;
     const first = this.#end;
-    let to = first;
+    let at = first;
     for (let row = 0; row < count; row++) {
-      const word = Math.imul(row, words);
-      const start = bases[row] + (startAt === NONE ? 0 : i32[word + (startAt >> 2) | 0]) | 0;
-      to = copyBytes(heap, start, bases[row] + i32[word + (at >> 2) | 0] | 0, out, to);
+      at = copyBytes(heap, rows.startOf(row, selected), rows.endOf(row, selected), out, at);
       offset = offset + step | 0;
-      out.i32[offset] = to - first;
+      out.i32[offset] = at - first;
     }
-    this.#endValues(to);
+    this.#endValues(at);
   }
 
   /** Ends a buffer that was written ahead. `copyBytes()` may have spoilt the bytes after it. */

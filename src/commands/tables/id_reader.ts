@@ -106,7 +106,7 @@ export class IdReader {
     keys.count = count;
   }
 
-  /** Seeks the ends of strings, copies and hashes them in one pass, which takes a fifth of the time. */
+  /** Seeks the ends of strings, copies and hashes them in one pass. */
   #readShortTexts(keys: KeyWords, countMax: number): void {
     const { view } = this.#ids.args;
     const { starts, words: { i32 } } = keys;

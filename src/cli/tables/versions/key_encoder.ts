@@ -22,6 +22,8 @@ export class KeyEncoder {
   readonly starts: Int32Array = new Int32Array(BLOCK_ROWS_MAX + 1);
   /** For each column, its texts or its values as int64. */
   readonly #parts: readonly (Cells | WordBuffer)[];
+  /** The values of such a key already have the form of `words`. */
+  readonly #isOneInteger: boolean;
 
   constructor(readonly keys: readonly TableColumn[]) {
     this.#parts = keys.map(({ type }) =>
@@ -29,10 +31,9 @@ export class KeyEncoder {
         ? new Cells("BYTES")
         : WordBuffer.of(BLOCK_ROWS_MAX * INTEGER_KEY_BYTES)
     );
-    const [first] = this.#parts;
-    if (keys.length > 1 || first instanceof Cells) return;
-    // One column of integers already has the keys' form.
-    this.words = first;
+    this.#isOneInteger = keys.length === 1 && keys[0].type.name !== "string";
+    if (!this.#isOneInteger) return;
+    this.words = this.#parts[0] as WordBuffer;
     for (let row = 0; row <= BLOCK_ROWS_MAX; row++) this.starts[row] = 2 * row;
   }
 
@@ -47,7 +48,7 @@ export class KeyEncoder {
       } else readIntegers(this.keys[i], cursors[i], count, part);
       bytes += part instanceof Cells ? part.length : count * INTEGER_KEY_BYTES;
     }
-    if (this.words === parts[0]) return;
+    if (this.#isOneInteger) return;
     this.words = this.words.withCapacity(bytes);
     const { view } = this.words;
     let to = 0;

@@ -8,7 +8,7 @@ export const PARTITIONS: number = 1 << PARTITION_BITS;
 const CHUNK_BYTES = 32_768;
 /** Further chunks go to a temporary file. */
 const KEPT_BYTES_MAX = 64 * 2 ** 20;
-const SLOT_BYTES = CHUNK_BYTES + SLACK_BYTES;
+const PADDED_CHUNK_BYTES = CHUNK_BYTES + SLACK_BYTES;
 const NO_WORDS: WordBuffer = WordBuffer.of(0);
 
 /** A full chunk's bytes, or their place in the file. */
@@ -29,7 +29,7 @@ export class Shuffle implements Disposable {
   rowBytes = 0;
   readonly #buckets: readonly Bucket[] = Array.from({ length: PARTITIONS }, () => new Bucket());
   /** The unused memory for short chunks. */
-  #pool: Uint8Array = new Uint8Array(KEPT_BYTES_MAX + (PARTITIONS + 1) * SLOT_BYTES);
+  #pool: Uint8Array = new Uint8Array(KEPT_BYTES_MAX + (PARTITIONS + 1) * PADDED_CHUNK_BYTES);
   #keptBytes = 0;
   #spool: Spool | null = null;
   #read: WordBuffer = NO_WORDS;
@@ -83,12 +83,12 @@ export class Shuffle implements Disposable {
     }
     const capacity = Math.max(CHUNK_BYTES, rowBytes);
     if (bucket.words.u8.length >= capacity + SLACK_BYTES) return;
-    if (rowBytes > CHUNK_BYTES || this.#pool.length < SLOT_BYTES) {
+    if (rowBytes > CHUNK_BYTES || this.#pool.length < PADDED_CHUNK_BYTES) {
       bucket.words = WordBuffer.of(capacity);
       return;
     }
-    bucket.words = new WordBuffer(this.#pool.subarray(0, SLOT_BYTES));
-    this.#pool = this.#pool.subarray(SLOT_BYTES);
+    bucket.words = new WordBuffer(this.#pool.subarray(0, PADDED_CHUNK_BYTES));
+    this.#pool = this.#pool.subarray(PADDED_CHUNK_BYTES);
   }
 
   /** Leaves the bucket an empty chunk, which is its old one if that is short and has been written. */
@@ -105,7 +105,7 @@ export class Shuffle implements Disposable {
       bucket.chunks.push({ start: this.#spool.unreadBytes, length: full.length });
       this.#spool.write(full);
     }
-    if (isKept || u8.length > SLOT_BYTES) bucket.words = NO_WORDS;
+    if (isKept || u8.length > PADDED_CHUNK_BYTES) bucket.words = NO_WORDS;
     bucket.end = 0;
   }
 }
