@@ -4,8 +4,8 @@
 // series then rests. It loses nothing to a server that is merely distant or slow.
 import { sleep } from "./sleep.ts";
 
-/** The rest, as a multiple of the delay. A series thus takes at most four times as long. */
-const REST_FACTOR = 3;
+/** The rest, as a multiple of the delay. A series thus takes at most three times as long. */
+const REST_FACTOR = 2;
 /** The delay of a failover needs no rest of its length. */
 const REST_MS_MAX = 250;
 /** A timer cannot wait for less. */

@@ -39,5 +39,5 @@ Deno.test("a target that spares readers sends one call at a time, and rests afte
   using target = await TableTarget.find(seed, 0);
   assert.deepEqual(await startsOf(target, [2, 12, 2, 2]), [0, 0, 2, 12]);
   target.sparesReaders = true;
-  assert.deepEqual(await startsOf(target, [2, 12, 2, 2]), [0, 2, 44, 46]);
+  assert.deepEqual(await startsOf(target, [2, 12, 2, 2]), [0, 2, 34, 36]);
 });

@@ -30,6 +30,6 @@ Deno.test("Backoff never rests if every request takes equally long", async () =>
   assert.deepEqual(await restsAfter(80, 80, 80), [0, 0, 0]);
 });
 
-Deno.test("Backoff rests three times a request's delay, but not for long", async () => {
-  assert.deepEqual(await restsAfter(10, 2, 12, 2.25, 3000, 2), [0, 0, 30, 0, 250, 0]);
+Deno.test("Backoff rests twice a request's delay, but not for long", async () => {
+  assert.deepEqual(await restsAfter(10, 2, 12, 2.25, 3000, 2), [0, 0, 20, 0, 250, 0]);
 });
