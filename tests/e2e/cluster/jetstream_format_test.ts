@@ -1,6 +1,8 @@
 // Stream names, subjects and manifest fields are stored data: running clusters depend on them.
 import assert from "node:assert/strict";
 import { NO_RECORD } from "../../../src/cluster/replication/batch.ts";
+import { Backoff } from "../../../src/runtime/backoff.ts";
+import { countCalls } from "../../support/call_counts.ts";
 import { appendAfter, NatsServers, openStreams } from "../../support/servers/nats_servers.ts";
 import { needs } from "../../support/needs.ts";
 import { SimulatedDisk } from "../../support/faults/simulated_disk.ts";
@@ -48,14 +50,20 @@ Deno.test("a snapshot of many chunks gives way while it is stored, and comes bac
   const bytes = new Uint8Array(5_000_000).map((_, i) => i % 251);
   const file = disk.create("file");
   file.write(bytes, 0);
-  let askedCount = 0;
-  const fields = { id: "x", name: "n", records: [NO_RECORD], coveredBy: 4 };
-  const manifest = await streams.snapshots.upload(file, fields, 0, () => {
-    askedCount++;
-    return true;
-  });
+  const restCountOf = (id: string, givesWay: boolean): Promise<number> =>
+    countCalls(Backoff.prototype, "restAfter", async () => {
+      const fields = { id, name: "n", records: [NO_RECORD], coveredBy: 4 };
+      await streams.snapshots.upload(
+        file,
+        fields,
+        await streams.snapshots.version(),
+        () => givesWay,
+      );
+    });
+  assert.equal(await restCountOf("awaited", false), 0);
+  assert.equal(await restCountOf("routine", true), 3);
+  const manifest = (await streams.snapshots.find())!;
   assert.equal(manifest.pieces, 20);
-  assert.ok(askedCount >= 3, `${askedCount}`);
   const copy = disk.create("copy");
   await streams.snapshots.download(manifest, copy);
   const copied = new Uint8Array(copy.sizeBytes());

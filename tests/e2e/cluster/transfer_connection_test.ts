@@ -7,7 +7,9 @@ import { createTransferRunner } from "../../../src/cluster/nats/transfer_connect
 import { openJetStream } from "../../../src/cluster/nats/jetstream_api.ts";
 import { StreamConsumer } from "../../../src/cluster/nats/stream_consumer.ts";
 import type { Config } from "../../../src/config/config.ts";
+import { Backoff } from "../../../src/runtime/backoff.ts";
 import { sleep } from "../../../src/runtime/sleep.ts";
+import { countCalls } from "../../support/call_counts.ts";
 import { needs } from "../../support/needs.ts";
 import { NatsServers } from "../../support/servers/nats_servers.ts";
 
@@ -16,11 +18,17 @@ const CHUNK_BYTES = 32_000;
 
 const OPTIONS = { ...needs("nats-server"), sanitizeOps: false, sanitizeResources: false };
 
-Deno.test("the main connection gets answers while a transfer has data waiting", OPTIONS, () => {
-  return checkDownload(false);
-});
+Deno.test(
+  "the main connection gets answers while a transfer has data waiting",
+  OPTIONS,
+  async () => {
+    assert.equal(await countCalls(Backoff.prototype, "restAfter", () => checkDownload(false)), 0);
+  },
+);
 
-Deno.test("a transfer that gives way still gets all its data", OPTIONS, () => checkDownload(true));
+Deno.test("a transfer that gives way rests, and still gets all its data", OPTIONS, async () => {
+  assert.ok(await countCalls(Backoff.prototype, "restAfter", () => checkDownload(true)) > 0);
+});
 
 async function checkDownload(givesWay: boolean): Promise<void> {
   await using servers = await NatsServers.start();
