@@ -4,7 +4,7 @@ import { createClient } from "redis";
 
 const PROXY_URL = Deno.env.get("EXAMPLE_PROXY_URL") ?? "http://127.0.0.1:7272/v1";
 const REDIS_URL = Deno.env.get("EXAMPLE_REDIS_URL") ?? "redis://127.0.0.1:6379";
-const SERVE = "npx --yes deno@2.9.6 task serve --proxy http://127.0.0.1:8000";
+const SERVE = "npx --yes deno@2.9.11 task serve --proxy http://127.0.0.1:8000";
 
 export const CHAT_MODEL = "simulated";
 
@@ -30,7 +30,7 @@ export function explain(error: unknown): never {
     fail(`Cannot reach mayfly at ${PROXY_URL}. Start it with: ${SERVE}`);
   }
   if (error instanceof OpenAI.APIError && error.status === 502) {
-    fail("Cannot reach the model. Start it with: npx --yes deno@2.9.6 task model");
+    fail("Cannot reach the model. Start it with: npx --yes deno@2.9.11 task model");
   }
   throw error;
 }

@@ -13,7 +13,7 @@ import pandas as pd
 import redis
 
 REDIS_URL = os.environ.get("EXAMPLE_REDIS_URL", "redis://127.0.0.1:6379")
-MAYFLY = shlex.split(os.environ.get("EXAMPLE_MAYFLY", "npx --yes deno@2.9.6 task mayfly"))
+MAYFLY = shlex.split(os.environ.get("EXAMPLE_MAYFLY", "npx --yes deno@2.9.11 task mayfly"))
 TABLE = "example_users"
 FEATURES = ["spend", "is_member", "clicks_1h"]
 USER_COUNT = 10_000
@@ -118,4 +118,4 @@ if __name__ == "__main__":
     try:
         main()
     except redis.ConnectionError:
-        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: npx --yes deno@2.9.6 task serve")
+        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: npx --yes deno@2.9.11 task serve")

@@ -60,4 +60,4 @@ if __name__ == "__main__":
     try:
         main()
     except redis.ConnectionError:
-        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: npx --yes deno@2.9.6 task serve")
+        sys.exit(f"Cannot reach mayfly at {REDIS_URL}. Start it with: npx --yes deno@2.9.11 task serve")

@@ -11,6 +11,9 @@ on:
 permissions:
   contents: read
 
+env:
+  PINNED_DENO: deno@2.9.11
+
 concurrency:
   group: check-${{ github.ref }}
   cancel-in-progress: true
@@ -21,7 +24,7 @@ jobs:
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v6
-      - run: npx --yes deno@2.9.6 task quick
+      - run: npx --yes "$PINNED_DENO" task quick
 
   tests:
     runs-on: ubuntu-24.04
@@ -55,22 +58,22 @@ jobs:
         with:
           path: my prøjects/mayfly
       - name: The server runs with default settings
-        run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
-      - run: npx --yes deno@2.9.6 task compile
+        run: npx --yes "$PINNED_DENO" run -A tests/release/smoke_check.ts
+      - run: npx --yes "$PINNED_DENO" task compile
       - name: The executable runs with default settings
-        run: npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts dist/mayfly serve
-      - run: npx --yes deno@2.9.6 task test
+        run: npx --yes "$PINNED_DENO" run -A tests/release/smoke_check.ts dist/mayfly serve
+      - run: npx --yes "$PINNED_DENO" task test
       - name: Threads share memory correctly on a weakly ordered processor
         if: runner.arch == 'ARM64'
-        run: npx --yes deno@2.9.6 task test:long tests/sim
+        run: npx --yes "$PINNED_DENO" task test:long tests/sim
 
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v6
-      - run: npx --yes deno@2.9.6 audit --level=high
-      - run: npx --yes deno@2.9.6 audit --level=high
+      - run: npx --yes "$PINNED_DENO" audit --level=high
+      - run: npx --yes "$PINNED_DENO" audit --level=high
         working-directory: tests
 
   analysis:

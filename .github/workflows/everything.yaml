@@ -54,6 +54,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
-      - run: npx --yes deno@2.9.6 task test
+      - run: npx --yes deno@2.9.11 task test
         env:
           MAYFLY_TEST_PLATFORM: darwin-aarch64

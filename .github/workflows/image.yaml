@@ -15,6 +15,9 @@ on:
 permissions:
   contents: read
 
+env:
+  PINNED_DENO: deno@2.9.11
+
 jobs:
   image:
     runs-on: ubuntu-24.04
@@ -36,7 +39,7 @@ jobs:
 
       - name: The image passes the smoke check
         run: >-
-          npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
+          npx --yes "$PINNED_DENO" run -A tests/release/smoke_check.ts
           docker run --rm --network host --volume smoke:/data
           --env MAYFLY_PROXY --env MAYFLY_PROXY_PORT --env MAYFLY_PROXY_PASSWORD
           --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE --env MAYFLY_COMPRESS_MIN_BYTES mayfly
@@ -44,7 +47,7 @@ jobs:
       - name: The target node passes the smoke check
         run: >-
           docker build --target node --tag mayfly-node . &&
-          npx --yes deno@2.9.6 run -A tests/release/smoke_check.ts
+          npx --yes "$PINNED_DENO" run -A tests/release/smoke_check.ts
           docker run --rm --network host --volume smoke-node:/data
           --env MAYFLY_PROXY --env MAYFLY_PROXY_PORT --env MAYFLY_PROXY_PASSWORD
           --env MAYFLY_MAXMEMORY --env MAYFLY_DISK_CACHE --env MAYFLY_COMPRESS_MIN_BYTES mayfly-node

@@ -119,7 +119,7 @@ export interface Services extends ServerFacts {
   readonly ioBackend: string;
   /** Returns the names of Deno's internals that the process does without. */
   takenFallbacks(): readonly string[];
-  /** The runtime and its version, such as `Deno 2.9.6`. */
+  /** The runtime and its version, such as `Deno 2.9.9`. */
   readonly runtimeName: string;
   /** Writes a line to the server log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;

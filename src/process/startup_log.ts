@@ -8,7 +8,7 @@ import type { EvictionPolicy } from "../config/eviction_policies.ts";
  */
 export interface StartupFacts {
   readonly version: string;
-  /** The runtime and platform, such as `Deno 2.9.6, linux-x86_64`. */
+  /** The runtime and platform, such as `Deno 2.9.9, linux-x86_64`. */
   readonly runtime: string;
   readonly processId: number;
   /** The absolute path of the data directory. */

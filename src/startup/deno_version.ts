@@ -2,7 +2,7 @@
 
 const MAJOR_MIN = 2, MINOR_MIN = 7;
 /** The version that the README, the npm package and CI pin. The image has a later one. */
-export const TESTED_VERSION = "2.9.6";
+export const TESTED_VERSION = "2.9.11";
 
 /** Returns the error message if `version` is too old for the task, or else null. */
 export function oldDenoError(version: string, task = "serve"): string | null {

@@ -1,11 +1,12 @@
 // The terminals of a reader who follows the README. Only the ports, the paths of data and the npx
 // prefix are replaced.
 import assert from "node:assert/strict";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { type Example, outputPattern, readPage } from "../manual.ts";
 import { freePort } from "./free_port.ts";
 import { ShellProcess } from "./shell_process.ts";
 
-export const NPX: string = "npx --yes deno@2.9.6";
+export const NPX: string = `npx --yes deno@${TESTED_VERSION}`;
 
 export class Terminals implements AsyncDisposable {
   readonly tasks: ShellProcess[] = [];

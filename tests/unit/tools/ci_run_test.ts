@@ -1,11 +1,10 @@
 // `.ci/run` runs the checks and both test tasks, and adds up their totals.
 import assert from "node:assert/strict";
 import { NODE_VERSION_TESTED, oldNodeError } from "../../../src/runtime/node/node_version.ts";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
-/** Runs the script's last part, which follows the installation, with an `npx` that runs these shell commands. */
+/** Runs the script's last part, which follows the installation, with a Deno that runs these shell commands. */
 async function run(
   test: string,
   long: string,
@@ -14,13 +13,13 @@ async function run(
   onNode = "echo 0 passed, 0 failed, 0 skipped",
 ): Promise<[code: number, ...lastLines: string[]]> {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
-  const npx = `npx() { case "$1 $2 $3 $4" in
-    "--yes deno@${TESTED_VERSION} task check") ${check};;
-    "--yes deno@${TESTED_VERSION} task test") ${test};;
-    "--yes deno@${TESTED_VERSION} task test:all") ${onNode};;
-    "--yes deno@${TESTED_VERSION} task test:long") ${long};; esac; }`;
+  const deno = `pinned_deno() { case "$1 $2" in
+    "task check") ${check};;
+    "task test") ${test};;
+    "task test:all") ${onNode};;
+    "task test:long") ${long};; esac; }`;
   const { code, stdout } = await new Deno.Command("bash", {
-    args: ["-euo", "pipefail", "-c", `${npx}\n${script.slice(script.indexOf("# All tasks"))}`],
+    args: ["-euo", "pipefail", "-c", `${deno}\n${script.slice(script.indexOf("# All tasks"))}`],
     env: { MAYFLY_RUNTIME: "deno", oldest_node: "oldest", tested_node: "tested" },
   }).output();
   return [code, ...new TextDecoder().decode(stdout).trimEnd().split("\n").slice(-lineCount)];

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import { dirname, normalize } from "node:path/posix";
+import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { FLAG_NAMES } from "../../../src/config/flags.ts";
 import { parseConfig } from "../../support/engine/parsed_config.ts";
 import { listParameters } from "../../../src/config/parameters.ts";
@@ -136,7 +137,7 @@ Deno.test("the README has at most 150 lines, and its two commands on the first s
   const lines = readPage("README.md").trimEnd().split("\n");
   assert.ok(lines.length <= 150, `${lines.length} lines`);
   for (const task of ["serve", "test"]) {
-    assert.ok(lines.slice(0, 20).includes(`npx --yes deno@2.9.6 task ${task}`), task);
+    assert.ok(lines.slice(0, 20).includes(`npx --yes deno@${TESTED_VERSION} task ${task}`), task);
   }
 });
 

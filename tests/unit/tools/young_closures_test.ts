@@ -1,6 +1,5 @@
 // The rewriting of closures in bundled modules.
 import assert from "node:assert/strict";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
 import { applyEdits } from "../../../tools/build/code_edits.ts";
 import { youngClosures } from "../../../tools/build/young_closures.ts";
 
@@ -21,10 +20,6 @@ async function areYoung(code: string): Promise<boolean[]> {
 
 Deno.test("youngClosures() keeps assigned functions out of the old generation", async () => {
   const code = 'o.a=()=>o,o["b"]=function(){},o.c??=async()=>{},o.d=(()=>o.e=()=>o),o.d()';
-  // The V8 of Deno 2.9.10 does without it, but the pinned Deno runs the same bundle.
-  if (Deno.version.deno === TESTED_VERSION) {
-    assert.deepEqual(await areYoung(code), Array(5).fill(false), "V8 no longer needs the rewrite");
-  }
   assert.deepEqual(await areYoung(rewritten(code)), Array(5).fill(true));
 });
 
