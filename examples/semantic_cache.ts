@@ -20,15 +20,19 @@ const model = await embeddingModel();
 // The vectors of two models cannot be compared.
 const index = `questions:${model}`;
 if (!(await redis.ft._list()).includes(index)) {
-  await redis.ft.create(index, {
-    vector: {
-      type: "VECTOR",
-      ALGORITHM: "FLAT",
-      TYPE: "FLOAT32",
-      DIM: DIMENSIONS,
-      DISTANCE_METRIC: "COSINE",
+  await redis.ft.create(
+    index,
+    {
+      vector: {
+        type: "VECTOR",
+        ALGORITHM: "FLAT",
+        TYPE: "FLOAT32",
+        DIM: DIMENSIONS,
+        DISTANCE_METRIC: "COSINE",
+      },
     },
-  }, { PREFIX: `${index}:` });
+    { PREFIX: `${index}:` },
+  );
 }
 
 let hits = 0;

@@ -39,11 +39,13 @@ export class StreamEntryWriter {
     }
     this.end = 0;
     if (strings < 16) this.bytes[this.end++] = FIXARRAY | strings;
-    else {this.#writeHeader(
+    else {
+      this.#writeHeader(
         strings < 65_536 ? ARRAY_16 : ARRAY_32,
         strings,
         strings < 65_536 ? 2 : 4,
-      );}
+      );
+    }
   }
 
   #allocate(bytes: number): void {

@@ -170,9 +170,11 @@ export class StreamLoader extends CollectionLoader<Stream> {
       const consumerNumber = name.number();
       const consumer = groups.numberedConsumer(number, consumerNumber);
       if (consumer !== null) groups.removeConsumer(number, consumer);
-      else {for (const { id } of groups.pending(number, consumerNumber)) {
+      else {
+        for (const { id } of groups.pending(number, consumerNumber)) {
           groups.removePending(number, id);
-        }}
+        }
+      }
     } else {
       const from = name.id();
       if (name.isValid) groups.removePending(number, from);

@@ -83,9 +83,11 @@ export class Subscriber implements SessionSubscriptions {
     this.#first = this.#others = null;
     this.queuedBytes = 0;
     if (!isComplete) this.session.kill();
-    else {this.session.push(
+    else {
+      this.session.push(
         others === null ? first : joinBytes([first, ...others]),
         waitingBytesMax,
-      );}
+      );
+    }
   }
 }

@@ -158,7 +158,7 @@ export class WorkerNamespaceMetrics {
       for (let each = 1; each < NAMESPACE_SLOTS; each++) {
         if (
           cells[each * CELLS_PER_SLOT + TOTAL_LOOKUPS] <
-            cells[slot * CELLS_PER_SLOT + TOTAL_LOOKUPS]
+          cells[slot * CELLS_PER_SLOT + TOTAL_LOOKUPS]
         ) slot = each;
       }
       this.#slotOf.delete(this.#keyOf[slot]);

@@ -174,13 +174,10 @@ Deno.test("parked commands keep the order of a pipeline's replies", async () => 
     ["INCR", "a"],
   ]);
   const [ok, list, got, kill, bad, sum] = replies.map(plain);
-  assert.deepEqual([ok, got, kill, bad, sum], [
-    "+OK",
-    "1",
-    "-ERR No such client",
-    "-ERR Invalid client ID",
-    2,
-  ]);
+  assert.deepEqual(
+    [ok, got, kill, bad, sum],
+    ["+OK", "1", "-ERR No such client", "-ERR Invalid client ID", 2],
+  );
   assert.match(String(list), /^id=/);
 });
 

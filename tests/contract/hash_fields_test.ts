@@ -9,10 +9,11 @@ import { needsReference, startReference } from "../support/servers/redis_server.
 import { startServer } from "../support/servers/server.ts";
 import { randomFrom } from "../support/store/store_access.ts";
 
-const SIZES: readonly (readonly [fields: number, bytes: number])[] = [[512, 1], [120, 64], [
-  512,
-  64,
-]];
+const SIZES: readonly (readonly [fields: number, bytes: number])[] = [
+  [512, 1],
+  [120, 64],
+  [512, 64],
+];
 
 /** Fills a hash, deletes and adds fields until its order is mixed, shrinks it, and fills it again. */
 function callsFor(key: string, fields: number, bytes: number): string[][] {

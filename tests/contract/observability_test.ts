@@ -296,18 +296,11 @@ Deno.test({
   ...needsReference(),
   fn: async () => {
     const { expected, actual } = await beside(async (client) => {
-      await client.pipeline([["MULTI"], [
-        "HSETEX",
-        "h",
-        "PX",
-        "1",
-        "FIELDS",
-        "2",
-        "a",
-        "1",
-        "b",
-        "2",
-      ], ["EXEC"]]);
+      await client.pipeline([
+        ["MULTI"],
+        ["HSETEX", "h", "PX", "1", "FIELDS", "2", "a", "1", "b", "2"],
+        ["EXEC"],
+      ]);
       const line = plain(await client.command("CLIENT", "INFO")) as string;
       await until("expired fields", () => infoNumber(client, "expired_subkeys"), (n) => n === 2);
       await client.command("CONFIG", "RESETSTAT");

@@ -12,16 +12,16 @@ const CALLS = `
   HSETEX h XX FNX FIELDS 1 b 1; HSETEX h XX FXX FIELDS 1 c 1; HLEN h; DELIFEQ h a; HSCAN h 0 NOSCORES
   ZADD z 1 a 2 b; ZSCAN z 0 NOSCORES; ZSCAN z 0 MATCH b NOSCORES; ZSCAN z 0 NOVALUES
   EVAL ${
-  lua("return {server.call('zcard', KEYS[1]), server == redis, server.pcall('get', 'none')}")
-} 1 z
+    lua("return {server.call('zcard', KEYS[1]), server == redis, server.pcall('get', 'none')}")
+  } 1 z
   FUNCTION LOAD ${
-  lua(
-    "#!lua name=l\\nserver.register_function('f', function(k) return server.call('zcard', k[1]) end)",
-  )
-}
+    lua(
+      "#!lua name=l\\nserver.register_function('f', function(k) return server.call('zcard', k[1]) end)",
+    )
+  }
   FCALL f 1 z; SCRIPT LOAD ${
-  lua("return 1")
-}; SCRIPT SHOW E0E1F9FABFC9D4800C877A703B823AC0578FF8DB; SCRIPT SHOW x
+    lua("return 1")
+  }; SCRIPT SHOW E0E1F9FABFC9D4800C877A703B823AC0578FF8DB; SCRIPT SHOW x
   GEOADD g 1 1 a 1.5 1.2 b 3 3 c 0.2 1.9 d; GEOSEARCH g BYPOLYGON 3 0 0 2 0 2 3 WITHDIST ASC
   GEOSEARCH g BYPOLYGON 5 -9 -9 9 -9 9 9 1.2 0 -9 9 DESC; GEOSEARCHSTORE out g BYPOLYGON 3 0 0 2 0 2 3
   GEOSEARCH g BYPOLYGON 4 0 0 2 0 2 3; GEOSEARCH g FROMMEMBER a BYPOLYGON 3 0 0 2 0 2 3

@@ -97,18 +97,18 @@ class History {
       [["RENAME", key, "swap"], ["RENAME", other, key], ["RENAME", "swap", other]],
       [["PEXPIRE", key, ttlMs], ["HPEXPIRE", other, ttlMs, "FIELDS", "2", "f0", "f1"]],
       [["PERSIST", key], ["HPERSIST", key, "FIELDS", "1", "f0"]],
-      [["HSET", key, tag, tag.repeat(400)], ["HDEL", key, "f2"], ["SADD", key, tag], [
-        "APPEND",
-        key,
-        tag,
-      ]],
-      [["RPUSH", key, tag.repeat(400)], ["LTRIM", key, "1", "-1"], ["ZADD", key, "1", tag], [
-        "XADD",
-        key,
-        "*",
-        "f",
-        tag,
-      ]],
+      [
+        ["HSET", key, tag, tag.repeat(400)],
+        ["HDEL", key, "f2"],
+        ["SADD", key, tag],
+        ["APPEND", key, tag],
+      ],
+      [
+        ["RPUSH", key, tag.repeat(400)],
+        ["LTRIM", key, "1", "-1"],
+        ["ZADD", key, "1", tag],
+        ["XADD", key, "*", "f", tag],
+      ],
       KEYS.flatMap((each) => [["JSON.NUMINCRBY", each, "$.n", this.#pick(["1", "-1"])]]),
       KEYS.flatMap((each) => [["JSON.ARRINSERT", each, "$.items", "1", `"${tag}"`]]),
     ]);

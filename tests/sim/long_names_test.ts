@@ -205,12 +205,13 @@ Deno.test("a large union stores long members among many short ones", async () =>
 
 Deno.test("names that exceed the WAL ring are logged when added, moved and removed", async () => {
   const logged = new ReplayedPath(), [a, b] = [textOf(900_000, 1), textOf(400_000, 2)];
-  await send(logged.path, ["SADD", "s", 1], ["SADD", "t", 1], ["HSET", "h", 1, 1], [
-    "ZADD",
-    "z",
-    1,
-    1,
-  ]);
+  await send(
+    logged.path,
+    ["SADD", "s", 1],
+    ["SADD", "t", 1],
+    ["HSET", "h", 1, 1],
+    ["ZADD", "z", 1, 1],
+  );
   for (const isQueued of [false, true]) {
     for (
       const words of [a, b].flatMap((name) => [

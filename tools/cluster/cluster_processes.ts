@@ -176,8 +176,8 @@ http: "127.0.0.1:${this.#base + MONITOR_OFFSET + i}"
 max_payload: 8MB
 jetstream { store_dir: "${this.storeOf(i)}"${this.#sync} }
 cluster { name: mayfly, listen: "127.0.0.1:${
-        routePorts[i]
-      }", routes: [${urls}], no_advertise: true${advertise} }
+  routePorts[i]
+}", routes: [${urls}], no_advertise: true${advertise} }
 `,
     );
     return this.#start(`nats-server ${i}`, this.#nats, ["-c", path], `nats-${i}`);

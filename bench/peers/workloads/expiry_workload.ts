@@ -160,13 +160,16 @@ async function measureMemory(
   const { manyKeys } = bench.sizes;
   await withServer(bench, peer, workload, { workers: 1 }, async (server) => {
     const empty = await quietRssBytes(server, bench.sizes);
-    await loadKeys({ port: server.port, protocol: peer.protocol }, {
-      first: 0,
-      count: manyKeys,
-      keyBytes: KEY_BYTES,
-      valueBytes: VALUE_BYTES,
-      ...ttlMs === 0 ? {} : { expiresAtMs: Date.now() + ttlMs },
-    });
+    await loadKeys(
+      { port: server.port, protocol: peer.protocol },
+      {
+        first: 0,
+        count: manyKeys,
+        keyBytes: KEY_BYTES,
+        valueBytes: VALUE_BYTES,
+        ...ttlMs === 0 ? {} : { expiresAtMs: Date.now() + ttlMs },
+      },
+    );
     const bytesPerKey = (await quietRssBytes(server, bench.sizes) - empty) / manyKeys;
     bench.record({
       run,

@@ -21,14 +21,18 @@ export function loadPage(title: string, all: LoadInterval, parts: readonly LoadI
 <h1>${escaped(title)}</h1>
 <h2>Latency, ms</h2>
 ${
-    chart(parts, [["p99", "#c33", (each) => each.p99 / 1000], ["p50", "#36c", (each) =>
-      each.p50 / 1000]])
-  }
+  chart(parts, [
+    ["p99", "#c33", (each) => each.p99 / 1000],
+    ["p50", "#36c", (each) => each.p50 / 1000],
+  ])
+}
 <h2>Requests</h2>
 ${
-    chart(parts, [["requests", "#393", (each) => each.requests], ["errors", "#c33", (each) =>
-      each.errors]])
-  }
+  chart(parts, [
+    ["requests", "#393", (each) => each.requests],
+    ["errors", "#c33", (each) => each.errors],
+  ])
+}
 <h2>By interval</h2>
 <table><tr><th>until</th><th>clients</th><th>requests</th><th>errors</th><th>p50 ms</th><th>p99 ms</th><th>max ms</th></tr>
 ${rows}

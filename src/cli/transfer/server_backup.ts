@@ -77,17 +77,21 @@ export class ServerBackup implements Disposable {
   open(choice: FileImportOptions): FileSource {
     const spool = this.#spool;
     const { node, clockOffsetMs } = this.#source;
-    return new FileSource(readFromStart(spool), { ...choice, valueBytesMax: this.#valueBytesMax }, {
-      size: spool.unreadBytes,
-      isChecked: true,
-      isPreamble: true,
-      clockOffsetMs,
-      range: (start, end) => spool.peek(start, end),
-      fail: (error) => {
-        throw new Error(`the file of ${node.name} cannot be read: ${(error as Error).message}`);
+    return new FileSource(
+      readFromStart(spool),
+      { ...choice, valueBytesMax: this.#valueBytesMax },
+      {
+        size: spool.unreadBytes,
+        isChecked: true,
+        isPreamble: true,
+        clockOffsetMs,
+        range: (start, end) => spool.peek(start, end),
+        fail: (error) => {
+          throw new Error(`the file of ${node.name} cannot be read: ${(error as Error).message}`);
+        },
+        close: () => this[Symbol.dispose](),
       },
-      close: () => this[Symbol.dispose](),
-    });
+    );
   }
 
   /** Passes each unexpired key to `take`, or to `takeLarge` if it is a large collection. */

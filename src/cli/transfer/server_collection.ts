@@ -168,11 +168,12 @@ export class ServerCollection implements Collection {
    */
   async *#listElements(): AsyncGenerator<Element[]> {
     const { key } = this;
-    const [length, first] = await this.ask<[number, Uint8Array | null]>(["MULTI"], ["LLEN", key], [
-      "LINDEX",
-      key,
-      "0",
-    ], ["EXEC"]);
+    const [length, first] = await this.ask<[number, Uint8Array | null]>(
+      ["MULTI"],
+      ["LLEN", key],
+      ["LINDEX", key, "0"],
+      ["EXEC"],
+    );
     if (first === null) throw new UnreadableValue(CHANGED);
     yield [{ strings: [first] }];
     for (let at = 1, origin = 0, last = first; at < length;) {

@@ -150,10 +150,14 @@ export class JetStreamLog implements ReplicationLog {
   }
 
   read(from: number): LogReader {
-    const consumer = new StreamConsumer(this.#jetStream, { ...this.#names, from }, {
-      onRecord: () => this.#watchdog.recordSuccess(),
-      onEnd: () => this.#consumers.delete(consumer),
-    });
+    const consumer = new StreamConsumer(
+      this.#jetStream,
+      { ...this.#names, from },
+      {
+        onRecord: () => this.#watchdog.recordSuccess(),
+        onEnd: () => this.#consumers.delete(consumer),
+      },
+    );
     this.#consumers.add(consumer);
     return consumer;
   }

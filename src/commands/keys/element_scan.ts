@@ -39,9 +39,8 @@ export function readScanOptions(
       if (pattern.length > PATTERN_BYTES_MAX) return c.fail(PATTERN_TOO_LONG, null);
       if (pattern.length === 1 && pattern[0] === STAR) pattern = null;
     } else {
-      const [owner, option] = Object.entries(NO_VALUES_OPTIONS).find(([, word]) =>
-        c.argIs(i, word)
-      ) ?? [];
+      const [owner, option] =
+        Object.entries(NO_VALUES_OPTIONS).find(([, word]) => c.argIs(i, word)) ?? [];
       if (owner === undefined) return c.fail(SYNTAX, null);
       if (owner === command) hasValues = false;
       else return c.fail(`ERR ${option} option can only be used in ${owner}`, null);

@@ -257,12 +257,14 @@ export class Pipeline {
   #limit(limit: NonNullable<SortAndLimit["limit"]>): void {
     const sort = this.#sortAndLimit === null ? this.#unlimitedSort : null;
     if (sort === null) this.#pendingSortAndLimit().limit = limit;
-    else {this.#stages[sort.index] = arrange(
+    else {
+      this.#stages[sort.index] = arrange(
         sort.sortBy,
         limit.offset,
         limit.count,
         this.#countsAll,
-      );}
+      );
+    }
     this.#unlimitedSort = null;
   }
 

@@ -11,10 +11,11 @@ export const ENTRY_KEY = /^proxy:([^:]*):[\da-f]{64}(?:(?::3)?:checks)?$/;
 const HEADER_BYTES = 8, MAGIC_BYTES = 4;
 const CHECKSUM_BYTES = 4;
 /** The offset of the first check and the size of each, by the value's magic. */
-const CHECK_LAYOUTS = new Map([["MFC1", () => [4, 16]], ["MFC2", () => [20, 40]], [
-  "MFC3",
-  (view) => [76 + 16 * view.getFloat64(68, true), 32],
-]]);
+const CHECK_LAYOUTS = new Map([
+  ["MFC1", () => [4, 16]],
+  ["MFC2", () => [20, 40]],
+  ["MFC3", (view) => [76 + 16 * view.getFloat64(68, true), 32]],
+]);
 /** The longest answer that the proxy stores. */
 const PLAIN_BYTES_MAX = 32 * 2 ** 20;
 const SHOWN_LENGTH_MAX = 262_144;

@@ -177,20 +177,23 @@ export class WebExchange extends Presence implements ClientExchange, Swept {
       noteRuntimeWork();
     };
     this.#download = { waitedMs: 0, end: cut };
-    return new ReadableStream<Bytes>({
-      start(started) {
-        controller = started;
+    return new ReadableStream<Bytes>(
+      {
+        start(started) {
+          controller = started;
+        },
+        pull: () => {
+          if (this.#download === null) return;
+          this.#download = null;
+          reader.end();
+          // The runtime reads one piece ahead of the one that it sends.
+          if (handed.length > 1) freePiece(handed.shift()!);
+          source.next(deliver);
+        },
+        cancel: () => void close("abandoned"),
       },
-      pull: () => {
-        if (this.#download === null) return;
-        this.#download = null;
-        reader.end();
-        // The runtime reads one piece ahead of the one that it sends.
-        if (handed.length > 1) freePiece(handed.shift()!);
-        source.next(deliver);
-      },
-      cancel: () => void close("abandoned"),
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
   }
 
   async #awaitClient<Value>(pending: Promise<Value>): Promise<Value> {

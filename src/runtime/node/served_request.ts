@@ -65,14 +65,17 @@ export class ServedRequest
   /** Each piece has a buffer of its own, which the reader may detach. */
   get body(): ReadableStream<Bytes> | null {
     if (this.#input === null) return this.#body ?? null;
-    this.#body ??= new ReadableStream<Bytes>({
-      pull: async (controller) => {
-        const piece = await this.#nextPiece();
-        if (piece === null) return controller.close();
-        const isWhole = this.ownsPieces && piece.length === piece.buffer.byteLength;
-        controller.enqueue(new Uint8Array(isWhole ? piece.buffer.transfer() : piece));
+    this.#body ??= new ReadableStream<Bytes>(
+      {
+        pull: async (controller) => {
+          const piece = await this.#nextPiece();
+          if (piece === null) return controller.close();
+          const isWhole = this.ownsPieces && piece.length === piece.buffer.byteLength;
+          controller.enqueue(new Uint8Array(isWhole ? piece.buffer.transfer() : piece));
+        },
       },
-    }, { highWaterMark: 0 });
+      { highWaterMark: 0 },
+    );
     return this.#body;
   }
 

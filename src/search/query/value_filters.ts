@@ -14,10 +14,12 @@ import type { Filter, VectorQuery } from "./query.ts";
 
 /** The Earth's radius, as Redis defines it. */
 const EARTH_METRES = 6_372_797.560856;
-const UNIT_METRES: ReadonlyMap<string, number> = new Map([["m", 1], ["km", 1000], ["mi", 1609.34], [
-  "ft",
-  0.3048,
-]]);
+const UNIT_METRES: ReadonlyMap<string, number> = new Map([
+  ["m", 1],
+  ["km", 1000],
+  ["mi", 1609.34],
+  ["ft", 0.3048],
+]);
 const NEAREST_MAX = 1_000_000;
 /** Matches nothing. Unlike NOTHING, it is not dropped when combined with other filters. */
 export const NO_MATCH: Filter = { kind: "keys", keys: [] };

@@ -403,10 +403,10 @@ export class Account {
   async logCaughtUp(timeoutMs: number): Promise<void> {
     const words = this.#words;
     for (
-      const [word, bound] of [[ACCOUNT_WAL, ACCOUNT_WAL_MAX], [
-        ACCOUNT_UNWRITTEN,
-        ACCOUNT_UNWRITTEN_MAX,
-      ]]
+      const [word, bound] of [
+        [ACCOUNT_WAL, ACCOUNT_WAL_MAX],
+        [ACCOUNT_UNWRITTEN, ACCOUNT_UNWRITTEN_MAX],
+      ]
     ) {
       const seen = Atomics.load(words, word);
       if (seen >= Atomics.load(words, bound)) {

@@ -49,18 +49,24 @@ Deno.test("LangGraph's saver and store run unchanged", async () => {
         ...{ v: 4, id: `c${step}`, ts: new Date(step * 1000).toISOString(), versions_seen: {} },
         ...{ channel_values: { note: `${id} ${step}` }, channel_versions: { note: step } },
       };
-      config = await checkpointer.put(config, checkpoint, { source: "loop", step, parents: {} }, {
-        note: step,
-      });
+      config = await checkpointer.put(
+        config,
+        checkpoint,
+        { source: "loop", step, parents: {} },
+        { note: step },
+      );
       await checkpointer.putWrites(config, [["note", "pending"]], "task");
     }
   }
   const { checkpoint, pendingWrites } = await checkpointer.getTuple(thread("thread-1"));
-  assert.deepEqual([checkpoint.channel_values, pendingWrites], [{ note: "thread-1 3" }, [[
-    "task",
-    "note",
-    "pending",
-  ]]]);
+  assert.deepEqual(
+    [checkpoint.channel_values, pendingWrites],
+    [{ note: "thread-1 3" }, [[
+      "task",
+      "note",
+      "pending",
+    ]]],
+  );
   const history = async (id: string) =>
     (await Array.fromAsync<{ checkpoint: { id: string } }>(checkpointer.list(thread(id)))).map((
       each,

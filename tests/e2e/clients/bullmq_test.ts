@@ -50,10 +50,11 @@ Deno.test("BullMQ's jobs support retries, delays, priorities and children", asyn
     assert.deepEqual(await Promise.all(ranked.map(result)), ["THIRD", "FIRST", "SECOND"]);
     assert.deepEqual(done, ["first", "second", "third"]);
 
-    const retried = await queue.add("flaky", { text: "retried" }, {
-      attempts: 3,
-      backoff: { type: "fixed", delay: 10 },
-    });
+    const retried = await queue.add(
+      "flaky",
+      { text: "retried" },
+      { attempts: 3, backoff: { type: "fixed", delay: 10 } },
+    );
     assert.equal(await result(retried), "RETRIED");
     assert.equal((await queue.getJob(retried.id!))?.attemptsMade, 3);
     const failed = await queue.add("hopeless", { text: "" }, { attempts: 2 });

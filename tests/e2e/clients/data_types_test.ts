@@ -96,10 +96,11 @@ async function useNodeRedis({ port }: RunningServer, RESP: 2 | 3): Promise<void>
     assert.equal(await client.sUnionStore("all", ["tags", "others"]), 4);
     assert.deepEqual([...await client.sMembers("all")].sort(), ["a", "b", "c", "d"]);
 
-    const board = [{ value: "ann", score: 1 }, { value: "bob", score: 2.5 }, {
-      value: "cy",
-      score: 9,
-    }];
+    const board = [
+      { value: "ann", score: 1 },
+      { value: "bob", score: 2.5 },
+      { value: "cy", score: 9 },
+    ];
     assert.equal(await client.zAdd("board", board), 3);
     assert.equal(await client.zScore("board", "bob"), 2.5);
     assert.equal(await client.zRank("board", "cy"), 2);
@@ -120,9 +121,12 @@ async function useNodeRedis({ port }: RunningServer, RESP: 2 | 3): Promise<void>
 
     const id = await client.xAdd("events", "*", { kind: "start" });
     await client.xGroupCreate("events", "workers", "0");
-    const read = await client.xReadGroup("workers", "one", { key: "events", id: ">" }, {
-      COUNT: 5,
-    });
+    const read = await client.xReadGroup(
+      "workers",
+      "one",
+      { key: "events", id: ">" },
+      { COUNT: 5 },
+    );
     assert.match(JSON.stringify(read), new RegExp(`"id":"${id}","message":{"kind":"start"}`));
     assert.equal((await client.xPending("events", "workers")).pending, 1);
     assert.equal(await client.xAck("events", "workers", id), 1);

@@ -19,10 +19,10 @@ Deno.test(
     await ask(old, "MSET", "kv:a", "old", "llm:a", "v");
     await untilReply(next, /^1$/, "EXISTS", "llm:a");
     for (const _ of [1, 2]) {
-      assert.deepEqual([await ask(next, "GET", "llm:a"), await ask(next, "GET", "llm:b")], [
-        "v",
-        null,
-      ]);
+      assert.deepEqual(
+        [await ask(next, "GET", "llm:a"), await ask(next, "GET", "llm:b")],
+        ["v", null],
+      );
     }
     assert.equal(await ask(next, "GET", "kv:a"), null);
     assert.match(String(await ask(next, "GETLEASE", "other")), /READONLY /);

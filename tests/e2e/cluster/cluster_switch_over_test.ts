@@ -90,10 +90,10 @@ Deno.test("a planned switch-over", { ...needs("nats-server") }, async (test) => 
     assert.deepEqual([await popped, await written], ["closed", "closed"]);
     await ask(replica, "CLIENT", "UNPAUSE");
     assert.equal(await ask(primary, "RPUSH", "list", "a"), 1);
-    assert.deepEqual([await ask(primary, "LLEN", "list"), await ask(primary, "GET", "paused")], [
-      1,
-      null,
-    ]);
+    assert.deepEqual(
+      [await ask(primary, "LLEN", "list"), await ask(primary, "GET", "paused")],
+      [1, null],
+    );
   });
 
   await test.step("lets a slot migration finish", async () => {

@@ -80,12 +80,10 @@ Deno.test("the first reader misses, and the others get the value that it stores"
     assert.deepEqual(await replies, readers.map(() => hit));
   }
   const { coalesced, model_calls, leases, rule } = await clients.figures("llm");
-  assert.deepEqual([coalesced, model_calls, leases, rule], [
-    "32",
-    "4",
-    "0",
-    '"llm:* coalesce 10m"',
-  ]);
+  assert.deepEqual(
+    [coalesced, model_calls, leases, rule],
+    ["32", "4", "0", '"llm:* coalesce 10m"'],
+  );
   const metrics = await (await fetch(`${http}/metrics`)).text();
   assert.match(metrics, /^mayfly_namespace_coalesced_reads_total\{namespace="llm"\} 32$/m);
   assert.match(metrics, /^mayfly_namespace_rule\{namespace="llm",rule="llm:\* coalesce=10m"\} 1$/m);
@@ -191,18 +189,19 @@ Deno.test("after soft-ttl one reader misses and all others get the stale value",
   clock.advance(49);
   assert.equal(await ask(first, "GET soft:a"), "old");
   clock.advance(2);
-  assert.deepEqual([await ask(reading, "GET soft:a"), await ask(tracking, "GET soft:a")], [
-    "old",
-    "old",
-  ]);
+  assert.deepEqual(
+    [await ask(reading, "GET soft:a"), await ask(tracking, "GET soft:a")],
+    ["old", "old"],
+  );
   assert.match(String(await ask(first, "GET soft:h")), /WRONGTYPE/);
   assert.deepEqual(plain((await first.pipeline([["MULTI"], ["GET", "soft:a"], ["EXEC"]]))[2]), [
     "old",
   ]);
-  const inOnePipeline = await first.pipeline([["GET", "x"], ["GET", "soft:a"], [
-    "HGETALL",
-    "soft:h",
-  ]]);
+  const inOnePipeline = await first.pipeline([
+    ["GET", "x"],
+    ["GET", "soft:a"],
+    ["HGETALL", "soft:h"],
+  ]);
   assert.deepEqual(inOnePipeline.map(plain), [null, null, []]);
   assert.equal(await ask(second, "GET soft:a"), "old");
   assert.deepEqual(await ask(second, "HGETALL soft:h"), ["f", "old"]);
@@ -210,10 +209,13 @@ Deno.test("after soft-ttl one reader misses and all others get the stale value",
   await ask(first, "CONFIG SET cache-rule soft:*\tsoft-ttl=1h");
   await ask(first, "SET soft:a new");
   await ask(first, "HSET soft:h f new");
-  assert.deepEqual([await ask(second, "GET soft:a"), await ask(second, "HGETALL soft:h")], ["new", [
-    "f",
-    "new",
-  ]]);
+  assert.deepEqual(
+    [await ask(second, "GET soft:a"), await ask(second, "HGETALL soft:h")],
+    ["new", [
+      "f",
+      "new",
+    ]],
+  );
 });
 
 Deno.test("a shutdown answers waiting readers", async () => {

@@ -73,10 +73,10 @@ Deno.test("EXISTS and TYPE ignore a hash whose fields have all expired, before i
   assert.equal(await ask(client, "DBSIZE"), 2);
   assert.equal(await ask(client, "EXISTS", "all", "some", "all"), 1);
   assert.equal(await ask(client, "TOUCH", "all"), 0);
-  assert.deepEqual([await ask(client, "TYPE", "all"), await ask(client, "TYPE", "some")], [
-    "+none",
-    "+hash",
-  ]);
+  assert.deepEqual(
+    [await ask(client, "TYPE", "all"), await ask(client, "TYPE", "some")],
+    ["+none", "+hash"],
+  );
   assert.equal(await ask(client, "HSETNX", "all", "a", "new"), 1);
   assert.equal(await ask(client, "EXISTS", "all"), 1);
 });

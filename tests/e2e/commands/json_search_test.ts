@@ -130,10 +130,10 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
   }
   assert.deepEqual(rows, Array.from({ length: 250 }, (_, n) => ["n", `${n}`]));
   [, id] = await ask("FT.AGGREGATE i * WITHCURSOR COUNT 1") as Page;
-  assert.deepEqual([await ask(`FT.CURSOR DEL i ${id}`), await ask(`FT.CURSOR READ i ${id}`)], [
-    "+OK",
-    "-Cursor not found",
-  ]);
+  assert.deepEqual(
+    [await ask(`FT.CURSOR DEL i ${id}`), await ask(`FT.CURSOR READ i ${id}`)],
+    ["+OK", "-Cursor not found"],
+  );
   await ask("FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 1");
   assert.match(String(await info("cursor_stats")), /,index_total,1$/);
   clock.advance(2);
@@ -170,10 +170,10 @@ Deno.test("cursors work from any connection, and FT.HYBRID fuses two rankings", 
   // An expired field stops matching even before it is removed.
   await ask("HPEXPIRE k1 1 FIELDS 1 x");
   clock.advance(5);
-  assert.deepEqual([
-    await ask("FT.SEARCH i changed"),
-    await ask("FT.SEARCH i ismissing(@x) NOCONTENT"),
-  ], [[0], [1, "k1"]]);
+  assert.deepEqual(
+    [await ask("FT.SEARCH i changed"), await ask("FT.SEARCH i ismissing(@x) NOCONTENT")],
+    [[0], [1, "k1"]],
+  );
   for (const session of sessions) session.client.close();
 });
 
@@ -196,10 +196,10 @@ Deno.test("an index under eviction stays within maxmemory, and finds each write 
         rows.map((row) => ["HSET", `k${row}`, "x", `words w${row}`, "v", bytesOf(vectorOf(row))]),
       );
       const query = ["*=>[KNN 1 @v $v]", "NOCONTENT", "PARAMS", "2", "v", bytesOf(vectorOf(last))];
-      assert.deepEqual([
-        await ask("FT.SEARCH i", ...query),
-        await ask(`FT.SEARCH i w${last} NOCONTENT`),
-      ], [[1, `k${last}`], [1, `k${last}`]]);
+      assert.deepEqual(
+        [await ask("FT.SEARCH i", ...query), await ask(`FT.SEARCH i w${last} NOCONTENT`)],
+        [[1, `k${last}`], [1, `k${last}`]],
+      );
     }
   }));
   await until(

@@ -79,13 +79,11 @@ Deno.test("SWAPDB swaps both databases atomically for clients of all workers", a
   await using server = await sharedServer({ workers: 2 });
   const readers = await Promise.all(Array.from({ length: 8 }, () => connect(server.port)));
   using swapper = await connect(server.port);
-  await swapper.pipeline([["MSET", "name", "zero", "other", "zero"], ["SELECT", "1"], [
-    "MSET",
-    "name",
-    "one",
-    "other",
-    "one",
-  ]]);
+  await swapper.pipeline([
+    ["MSET", "name", "zero", "other", "zero"],
+    ["SELECT", "1"],
+    ["MSET", "name", "one", "other", "one"],
+  ]);
   let isOver = false;
   const seen = new Set<unknown>();
   const reading = readers.map(async (reader, i) => {

@@ -20,13 +20,10 @@ async function change(client: RespClient, key: string, isOver: () => boolean): P
     commands.push(["RPUSH", key, ...numbers(grow)]);
     for (let i = 0; i < 8; i++) {
       commands.push(["LPOP", key], ["LPUSH", key, `${first}`], ["RPUSH", key, `${end++}`]);
-      commands.push(["LSET", key, "-1", `${end - 1}`], [
-        "LMOVE",
-        key,
-        `${key}:taken`,
-        "LEFT",
-        "LEFT",
-      ]);
+      commands.push(
+        ["LSET", key, "-1", `${end - 1}`],
+        ["LMOVE", key, `${key}:taken`, "LEFT", "LEFT"],
+      );
       first++;
     }
     // Two in the midst are gone and there again at once.

@@ -141,11 +141,11 @@ Deno.test("one-off EVAL scripts are evicted, while loaded ones and those in use 
     plain(await client.command("EVAL", "return redis.sha1hex(ARGV[1])", "0", text)) as string;
   const texts = ["return 'loaded'", "return 'used'", "return 'once'"], names: string[] = [];
   for (const text of texts) names.push(await sha1Of(text));
-  await client.pipeline([["SCRIPT", "LOAD", texts[0]], ["EVAL", texts[1], "0"], [
-    "EVAL",
-    texts[2],
-    "0",
-  ]]);
+  await client.pipeline([
+    ["SCRIPT", "LOAD", texts[0]],
+    ["EVAL", texts[1], "0"],
+    ["EVAL", texts[2], "0"],
+  ]);
   for (let round = 0; round < 10; round++) {
     await flooder.pipeline(
       Array.from({ length: 900 }, (_, i) => ["EVAL", `return ${round * 900 + i}`, "0"]),

@@ -123,16 +123,20 @@ Deno.test("node-redis creates, queries and drops an index in RESP2 and RESP3, an
   for (const RESP of [2, 3] as const) {
     const client = createClient({ RESP, socket: { port: server.port } });
     await client.connect();
-    await client.ft.create("idx", {
-      tag: { type: SCHEMA_FIELD_TYPE.TAG, SORTABLE: true },
-      v: {
-        type: SCHEMA_FIELD_TYPE.VECTOR,
-        ALGORITHM: "HNSW",
-        TYPE: "FLOAT32",
-        DIM: 2,
-        DISTANCE_METRIC: "L2",
+    await client.ft.create(
+      "idx",
+      {
+        tag: { type: SCHEMA_FIELD_TYPE.TAG, SORTABLE: true },
+        v: {
+          type: SCHEMA_FIELD_TYPE.VECTOR,
+          ALGORITHM: "HNSW",
+          TYPE: "FLOAT32",
+          DIM: 2,
+          DISTANCE_METRIC: "L2",
+        },
       },
-    }, { ON: "HASH", PREFIX: "doc:" });
+      { ON: "HASH", PREFIX: "doc:" },
+    );
     await client.hSet("doc:1", { tag: "a", v: Buffer.from(bytes(1, 1)) });
     await client.hSet("doc:2", { tag: "b", v: Buffer.from(bytes(2, 2)) });
     const found = await client.ft.search("idx", "*=>[KNN 2 @v $v AS d]", {

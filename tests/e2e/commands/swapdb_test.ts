@@ -18,11 +18,11 @@ for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
   Deno.test(`no client sees the flush of a database that ${name} has swapped out`, async () => {
     await using server = await sharedServer({ workers: 3 });
     using swapper = await connect(server.port);
-    await swapper.pipeline([["SET", "key", "value"], ["SELECT", "1"], [
-      "FUNCTION",
-      "LOAD",
-      LIBRARY,
-    ]]);
+    await swapper.pipeline([
+      ["SET", "key", "value"],
+      ["SELECT", "1"],
+      ["FUNCTION", "LOAD", LIBRARY],
+    ]);
     const seen = new Set<unknown>();
     const probes = Array(50).fill([["GET", "key"], ["SET", "key", "value", "XX", "GET"]]).flat();
     let isDone = false;

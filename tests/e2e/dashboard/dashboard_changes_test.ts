@@ -37,11 +37,11 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
   page.on("dialog", (dialog) => void dialog.accept());
 
   await t.step("shows what the console has changed", async () => {
-    await client.pipeline([["HSET", "user:7", "f0", "1"], ["SET", "user:70", "old"], [
-      "SET",
-      "user:71",
-      "v",
-    ]]);
+    await client.pipeline([
+      ["HSET", "user:7", "f0", "1"],
+      ["SET", "user:70", "old"],
+      ["SET", "user:71", "v"],
+    ]);
     await openKey(page, "user:7");
     await untilText(fields, /^f01/);
     await click("f0");
@@ -65,10 +65,11 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
     );
     await findKeys(page, "ttl:");
     await click("ttl:b");
-    await client.pipeline([["EXPIRE", "ttl:a", "9000"], ["PEXPIRE", "ttl:b", "1"], [
-      "DEL",
-      "ttl:c",
-    ]]);
+    await client.pipeline([
+      ["EXPIRE", "ttl:a", "9000"],
+      ["PEXPIRE", "ttl:b", "1"],
+      ["DEL", "ttl:c"],
+    ]);
     await untilText(list, /^ttl:astring2 h \d+ min\d+ Bttl:d[^:]*$/);
     await untilText(page.locator("#key-status"), /^2 keys$/);
     await untilText(message, /^The key no longer exists\.$/);

@@ -73,10 +73,10 @@ Deno.test("HTTP/1", async (t) => {
   });
 
   await t.step("reads a JSON body that arrives with its head, or later", async () => {
-    const cases: [string, RegExp][] = [["\xc3\xa9", /"result":"\xc3\xa9"/], [
-      "\xff",
-      /not valid UTF-8/,
-    ]];
+    const cases: [string, RegExp][] = [
+      ["\xc3\xa9", /"result":"\xc3\xa9"/],
+      ["\xff", /not valid UTF-8/],
+    ];
     for (const [bytes, expected] of cases) {
       const request = post("ECHO", bytes);
       for (const laterBytes of [0, 3]) {

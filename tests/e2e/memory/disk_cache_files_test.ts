@@ -110,10 +110,14 @@ Deno.test("a file of 1533e30 keeps its values, also when it grows or cannot grow
   }
   // The size of 32 MiB is never written, so the file can still return to 16.
   for (
-    const [size, rounds] of [["4mb", 0], ["32mb", 0], ["16mb", 4], ["64tb", 0], ["20mb", 4], [
-      "20mb",
-      0,
-    ]] as const
+    const [size, rounds] of [
+      ["4mb", 0],
+      ["32mb", 0],
+      ["16mb", 4],
+      ["64tb", 0],
+      ["20mb", 4],
+      ["20mb", 0],
+    ] as const
   ) {
     await using server = await startDurable(
       data,

@@ -74,11 +74,10 @@ Deno.test(
       assert.equal(plain(await client.command("MSET", ...pairs.flat())), "+OK");
       assert.equal(plain(await client.command("SET", `block:${id}`, block)), "+OK");
       for (
-        const [method, path, body] of [["PUT", `keys/put:${id}`, block], [
-          "POST",
-          "command",
-          json,
-        ]] as const
+        const [method, path, body] of [
+          ["PUT", `keys/put:${id}`, block],
+          ["POST", "command", json],
+        ] as const
       ) {
         const headers = method === "POST" ? { "content-type": "application/json" } : {};
         const response = await fetch(`http://127.0.0.1:${server.httpPort}/v1/${path}`, {

@@ -97,13 +97,10 @@ Deno.test("wrong passwords are counted and throttled over every protocol, and ri
   const guess = async () => {
     using client = await connect(server.port);
     const beganMs = performance.now();
-    const replies = await client.pipeline([["AUTH", "wrong"], [
-      "HELLO",
-      "3",
-      "AUTH",
-      "default",
-      "x",
-    ]]);
+    const replies = await client.pipeline([
+      ["AUTH", "wrong"],
+      ["HELLO", "3", "AUTH", "default", "x"],
+    ]);
     assert.deepEqual(replies.map(plain), [WRONG, WRONG]);
     assert.ok(performance.now() - beganMs >= 2 * LEAST_MS, "the second guess waits for the first");
   };

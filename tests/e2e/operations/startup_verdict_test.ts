@@ -47,29 +47,32 @@ function serve(path: string, ...flags: string[]) {
 
 Deno.test("over-long keys and stream names are renamed with a warning, and nothing is lost", async () => {
   const text = "t".repeat(40_000), hash = `{user}${"h".repeat(70_000)}`, gone = "r".repeat(40_000);
-  using directory = directoryOf([
-    ...BYSTANDERS.map((key) => put(key)),
-    put(text),
-    { effect: "range", database: 0, key: text, offset: 9, value: "!" },
-    { effect: "expire", database: 0, key: text, expiresAtMs: EXPIRES_AT_MS },
-    { effect: "setFields", database: 0, key: hash, fields: [{ name: "b", value: "2" }] },
-    put(gone),
-    { effect: "remove", database: 0, key: gone },
-    put("x", {
-      type: "stream",
-      rows: [...rows(["stream", "1-1 0-0 1 1"]), { name: "1-1", fields: ["a", "b"] }],
-    }),
-    {
-      effect: "setRows",
-      database: 0,
-      key: "x",
-      rows: rows(
-        ["group 1", `1-1 1 ${"g".repeat(17_000)}`],
-        ["consumer 1 2", `5 ${"n".repeat(66_000)}`],
-        ["pending 1 1-1", "2 1 5"],
-      ),
-    },
-  ], [put(hash, { type: "hash", fields: [{ name: "a", value: "1" }] })]);
+  using directory = directoryOf(
+    [
+      ...BYSTANDERS.map((key) => put(key)),
+      put(text),
+      { effect: "range", database: 0, key: text, offset: 9, value: "!" },
+      { effect: "expire", database: 0, key: text, expiresAtMs: EXPIRES_AT_MS },
+      { effect: "setFields", database: 0, key: hash, fields: [{ name: "b", value: "2" }] },
+      put(gone),
+      { effect: "remove", database: 0, key: gone },
+      put("x", {
+        type: "stream",
+        rows: [...rows(["stream", "1-1 0-0 1 1"]), { name: "1-1", fields: ["a", "b"] }],
+      }),
+      {
+        effect: "setRows",
+        database: 0,
+        key: "x",
+        rows: rows(
+          ["group 1", `1-1 1 ${"g".repeat(17_000)}`],
+          ["consumer 1 2", `5 ${"n".repeat(66_000)}`],
+          ["pending 1 1-1", "2 1 5"],
+        ),
+      },
+    ],
+    [put(hash, { type: "hash", fields: [{ name: "a", value: "1" }] })],
+  );
   const verified = await runHere("wal", "verify", directory.path);
   assert.equal(verified.code, 0, verified.error);
   const names = Array.from(verified.stdout.matchAll(/renamed to "([^"]+)"/g), ([, name]) => name);
@@ -117,9 +120,11 @@ Deno.test("a key above a lowered --max-key-bytes is kept with a warning, also ac
 
 const SMALL = ["--maxmemory", "8mb", "--max-value-bytes", "1mb"];
 const UNLOADABLE: readonly (readonly [RegExp, object[], string[]])[] = [
-  [/a stream row is malformed/, [
-    put("x", { type: "stream", rows: rows(["stream", "nonsense"]) }),
-  ], []],
+  [
+    /a stream row is malformed/,
+    [put("x", { type: "stream", rows: rows(["stream", "nonsense"]) })],
+    [],
+  ],
   [
     /search index i is not JSON/,
     [{ effect: "searchIndex", database: 0, key: "i", value: "{" }],

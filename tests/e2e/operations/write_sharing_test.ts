@@ -18,10 +18,10 @@ Deno.test("STATS, INFO and /metrics count the writes per WAL write and per fsync
     const added = (name: string) => info.number(name) - before.number(name);
     assert.equal(added("log_writes"), writes);
     for (
-      const [name, per] of [["writes_per_wal_write", "log_frames"], [
-        "writes_per_fsync",
-        "log_syncs",
-      ]]
+      const [name, per] of [
+        ["writes_per_wal_write", "log_frames"],
+        ["writes_per_fsync", "log_syncs"],
+      ]
     ) {
       const mean = writes === 0 ? 0 : writes / added(per);
       assert.equal(stats[name], Math.round(mean * 1000) / 1000, name);

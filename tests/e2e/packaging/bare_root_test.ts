@@ -28,20 +28,26 @@ Deno.test("the self-extracting file runs in a bare Debian root", NEEDS, async (t
   const bin = create("bin");
   await writeSelfExtractingFile(`${bin}/mayfly`);
   const inRoot = (mounts: string[][], command: string[]): string[] =>
-    withMounts([
-      ["--bind", "-o", "ro", root, root],
-      ["--bind", "-o", "ro", bin, `${root}/usr/local/bin`],
-      ["--rbind", "/dev", `${root}/dev`],
-      ["-t", "proc", "proc", `${root}/proc`],
-      ...mounts,
-    ], ["chroot", `--userspec=${UID}:${UID}`, root, ...command]);
+    withMounts(
+      [
+        ["--bind", "-o", "ro", root, root],
+        ["--bind", "-o", "ro", bin, `${root}/usr/local/bin`],
+        ["--rbind", "/dev", `${root}/dev`],
+        ["-t", "proc", "proc", `${root}/proc`],
+        ...mounts,
+      ],
+      ["chroot", `--userspec=${UID}:${UID}`, root, ...command],
+    );
 
   await t.step("it passes the smoke check without a network", async () => {
     const tmp = create("tmp", UID);
-    const serve = inRoot([["--bind", tmp, `${root}/tmp`]], [
-      ...["env", "--chdir=/tmp", "--unset=HOME", "PATH=/usr/local/bin:/usr/bin:/bin"],
-      ...["mayfly", "serve"],
-    ]);
+    const serve = inRoot(
+      [["--bind", tmp, `${root}/tmp`]],
+      [...["env", "--chdir=/tmp", "--unset=HOME", "PATH=/usr/local/bin:/usr/bin:/bin"], ...[
+        "mayfly",
+        "serve",
+      ]],
+    );
     const output = await outputOf([
       ...["unshare", "--net", "sh", "-ec", 'busybox ip link set lo up; exec "$@"', "sh"],
       ...[Deno.execPath(), "run", "-A", "tests/release/smoke_check.ts", ...serve],

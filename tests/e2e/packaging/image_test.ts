@@ -143,12 +143,16 @@ async function checkTracing(image: ContainerImage): Promise<void> {
   );
   using volume = newVolume(image);
   const httpPort = freePort();
-  await using _server = await startServer(image, {
-    MAYFLY_PORT: `${freePort()}`,
-    MAYFLY_HTTP_PORT: `${httpPort}`,
-    OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
-    OTEL_BSP_SCHEDULE_DELAY: "50",
-  }, { "/data": volume.path });
+  await using _server = await startServer(
+    image,
+    {
+      MAYFLY_PORT: `${freePort()}`,
+      MAYFLY_HTTP_PORT: `${httpPort}`,
+      OTEL_EXPORTER_OTLP_ENDPOINT: `http://127.0.0.1:${collector.addr.port}`,
+      OTEL_BSP_SCHEDULE_DELAY: "50",
+    },
+    { "/data": volume.path },
+  );
   await (await fetch(`http://127.0.0.1:${httpPort}/healthz`)).text();
   await until("a span arrives", () => paths.includes("/v1/traces"));
 }

@@ -294,9 +294,10 @@ Deno.test(
   async () => {
     const env = { HOME: newFolder(), TMPDIR: newFolder() };
     for (const option of ["noexec", "size=50m"]) {
-      const command = withMounts([["-t", "tmpfs", "-o", `mode=700,${option}`, "test", env.HOME]], [
-        FILE,
-      ]);
+      const command = withMounts(
+        [["-t", "tmpfs", "-o", `mode=700,${option}`, "test", env.HOME]],
+        [FILE],
+      );
       assert.deepEqual(await version(env, command), PRINTS_VERSION);
     }
     assert.equal(readdirSync(`${env.TMPDIR}/mayfly-${Deno.uid()}`).length, 1);

@@ -127,11 +127,11 @@ async function replay({ port }: Server, ...commands: string[][]): Promise<ToolRu
 Deno.test("a logged command above the request limits is split or named", async () => {
   await using target = await startServer({ workers: 1, flags: ["--maxmemory", "128mb"] });
   const many = new Array<string>(ARGUMENTS_MAX).fill("a");
-  const { code, stdout } = await replay(target, ["SUNIONSTORE", "set", ...many], [
-    "RPUSH",
-    "list",
-    ...many,
-  ]);
+  const { code, stdout } = await replay(
+    target,
+    ["SUNIONSTORE", "set", ...many],
+    ["RPUSH", "list", ...many],
+  );
   assert.equal(code, 1);
   assert.match(stdout, /1 skipped: SUNIONSTORE has more than 1048576 arguments: "set"/);
   assert.equal(Number(await ask(target, "LLEN", "list")), ARGUMENTS_MAX);

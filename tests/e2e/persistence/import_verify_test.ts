@@ -168,10 +168,10 @@ Deno.test(
     for (const skip of [[], ["--skip", "indexes"]]) {
       const flags = ["--format", "redis-8.8", "--port", `${source.port}`, ...skip];
       const { code, warnings } = await runHere("export", file, ...flags);
-      assert.deepEqual([code, /search index "index"/.test(warnings.join())], [
-        0,
-        skip.length === 0,
-      ]);
+      assert.deepEqual(
+        [code, /search index "index"/.test(warnings.join())],
+        [0, skip.length === 0],
+      );
     }
     await run(source, "JSON.SET doc $[0] 1.5");
     await exits(0, source, "import", file, "--verify");

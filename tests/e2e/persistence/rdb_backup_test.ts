@@ -38,10 +38,10 @@ Deno.test({
     let isWriting = true;
     const writer = (async () => {
       while (isWriting) {
-        await client.pipeline([["MSET", ...passing.flatMap((key) => [key, "1"])], [
-          "DEL",
-          ...passing,
-        ]]);
+        await client.pipeline([
+          ["MSET", ...passing.flatMap((key) => [key, "1"])],
+          ["DEL", ...passing],
+        ]);
       }
     })();
     const error = await backUp("--rdb").finally(() => isWriting = false);

@@ -28,10 +28,11 @@ Deno.test("readers always find a key that is republished amid snapshots, also af
     await next();
     const readers = Array.from({ length: 4 }, async () => {
       using reader = await connect(server.port);
-      const commands = [["HLEN", "{p}items"], ["HSETNX", "{p}items", "f0", "v"], [
-        "KEYS",
-        "*items",
-      ]];
+      const commands = [
+        ["HLEN", "{p}items"],
+        ["HSETNX", "{p}items", "f0", "v"],
+        ["KEYS", "*items"],
+      ];
       while (version < last) {
         const replies = await reader.pipeline(Array(20).fill(commands).flat());
         assert.equal(replies.map(plain).join(), Array(20).fill("120,0,{p}items").join());

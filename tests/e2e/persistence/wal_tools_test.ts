@@ -85,10 +85,10 @@ Deno.test("mayfly wal dumps a stopped server's directory, and loads one that a s
   assert.deepEqual(lines[4].value, { base64: BINARY.toBase64() });
   assert.deepEqual(lines[8], { sequence: 7, effect: "remove", database: 0, key: "before" });
   assert.deepEqual(lines.slice(-3).map(({ effect, fields }) => [effect, fields]), [
-    ["setFields", [{ name: "f", value: "3" }, {
-      name: "binary",
-      value: { base64: BINARY.toBase64() },
-    }]],
+    ["setFields", [
+      { name: "f", value: "3" },
+      { name: "binary", value: { base64: BINARY.toBase64() } },
+    ]],
     ["expireFields", [{ name: "f", expiresAtMs: EXPIRES_AT_MS }]],
     ["removeFields", ["g"]],
   ]);

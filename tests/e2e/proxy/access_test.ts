@@ -89,10 +89,11 @@ Deno.test("the proxy checks and routes requests", async (t) => {
       const cases = [["/other/loop", 508, /has returned/], ["/closed", 502, /refused/]] as const;
       for (const [prefix, expected, message] of cases) {
         for (
-          const [path, body] of [[CHAT, chat("a")], ["/embeddings", { input: "a" }], [
-            "/a",
-            {},
-          ]] as const
+          const [path, body] of [
+            [CHAT, chat("a")],
+            ["/embeddings", { input: "a" }],
+            ["/a", {}],
+          ] as const
         ) {
           const { status, text } = await proxy.post(`${prefix}${path}?key=secret`, body);
           const { type, error } = JSON.parse(text);

@@ -155,11 +155,10 @@ Deno.test("the proxy caches whole answers", async (t) => {
       for (const [detail, status, body, headers] of answers) {
         model.behave = (call) => sendJson(call, body, status, headers);
         const { cache, text, status: seen } = await proxy.post(CHAT, chat("a"));
-        assert.deepEqual([cache, seen, JSON.parse(text)], [
-          `fwd=miss; detail=${detail}`,
-          status,
-          body,
-        ]);
+        assert.deepEqual(
+          [cache, seen, JSON.parse(text)],
+          [`fwd=miss; detail=${detail}`, status, body],
+        );
       }
       model.reset();
       assert.equal(await statusOf(chat("a", { n: 2 })), "fwd=miss; detail=incomplete");

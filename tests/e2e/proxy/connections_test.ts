@@ -113,10 +113,10 @@ Deno.test("a client sees the progress of a slow answer", async (t) => {
       await response.body!.cancel();
       call.response.end(JSON.stringify(embeddingAnswer(call.json)));
       const { text } = await proxy.post(EMBEDDINGS, { input });
-      assert.deepEqual([JSON.parse(text).data, model.calls.length], [
-        embeddingAnswer({ input }).data,
-        2,
-      ]);
+      assert.deepEqual(
+        [JSON.parse(text).data, model.calls.length],
+        [embeddingAnswer({ input }).data, 2],
+      );
     },
   });
 });

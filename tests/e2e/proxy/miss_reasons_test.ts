@@ -105,10 +105,12 @@ Deno.test("the proxy explains misses", async (t) => {
     },
 
     async "a credential is never suggested, and a client learns nothing about another"() {
-      const credentials = [["x-api-key", ""], ["cookie", "id="], ["x-tenant", ""], [
-        "x-own",
-        "Bearer ",
-      ]];
+      const credentials = [
+        ["x-api-key", ""],
+        ["cookie", "id="],
+        ["x-tenant", ""],
+        ["x-own", "Bearer "],
+      ];
       for (const [name, start] of credentials) {
         const ask = (prompt: string) =>
           proxy.post(CHAT, chat(prompt), {
@@ -138,10 +140,10 @@ Deno.test("the proxy explains misses", async (t) => {
       assert.equal(await statusOf(sampled("other")), SAMPLED);
       assert.equal(await statusOf(sampled("other"), { "cache-control": "max-age=9" }), STORED);
       for (const name of ["gpt-5-mini", "a/b"]) {
-        assert.deepEqual([await statusOf(sampled(name)), await statusOf(sampled(name))], [
-          STORED,
-          "hit",
-        ]);
+        assert.deepEqual(
+          [await statusOf(sampled(name)), await statusOf(sampled(name))],
+          [STORED, "hit"],
+        );
       }
       assert.match(
         JSON.stringify(await set("cache-rule", "a/b* sampled=yes")),

@@ -34,10 +34,11 @@ const moderation = (texts: string[], count = 2) => ({
   model: "m",
   results: texts.map((text) => ({ text, categories: {}, category_scores: { ...shares(count) } })),
 });
-const CLASSIFIERS = [["/classify", infinity], ["/classify", vllm], [
-  "/moderations",
-  moderation,
-]] as const;
+const CLASSIFIERS = [
+  ["/classify", infinity],
+  ["/classify", vllm],
+  ["/moderations", moderation],
+] as const;
 
 Deno.test("the proxy does no harm", async (t) => {
   await using setup = await startProxy({

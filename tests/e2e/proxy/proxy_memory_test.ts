@@ -188,8 +188,10 @@ Deno.test("concurrent batches beyond a small container's buffers send only new i
   const { model, proxy } = setup, fields = { dimensions: 1536, encoding_format: "base64" };
   const embedAll = (version: number) =>
     Promise.all(times(8, async (batch) => {
-      const input = times(600, (i) =>
-        `${batch} ${i} ${i % 10 === 0 ? version : 0} ${"x".repeat(500)}`);
+      const input = times(
+        600,
+        (i) => `${batch} ${i} ${i % 10 === 0 ? version : 0} ${"x".repeat(500)}`,
+      );
       const { text } = await proxy.post(EMBEDDINGS, { input, ...fields });
       return () =>
         assert.deepEqual(JSON.parse(text).data, embeddingAnswer({ input, ...fields }).data);

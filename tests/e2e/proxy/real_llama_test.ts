@@ -37,10 +37,13 @@ Deno.test("the proxy caches llama.cpp's paths", needs("llama-server"), async (t)
       for (const field of ["content", "input"]) {
         const [single] = JSON.parse(await assertReplayed(proxy, path, { [field]: "b" }));
         const { cache, text } = await proxy.post(path, { [field]: ["a", "b"] });
-        assert.deepEqual([cache, JSON.parse(text)[1]], ["fwd=partial; stored", {
-          ...single,
-          index: 1,
-        }]);
+        assert.deepEqual(
+          [cache, JSON.parse(text)[1]],
+          ["fwd=partial; stored", {
+            ...single,
+            index: 1,
+          }],
+        );
       }
     }
   });

@@ -32,9 +32,12 @@ Deno.test("the manual's line for MLflow caches each form of request", needs("mlf
   for (const form of FORMS) {
     await assertReplayed(proxy, PATH, form([[0, 0], [1, 2]]));
     const { cache, text } = await proxy.post(PATH, form([[3, 4], [0, 0], [5, 6], [1, 2]]));
-    assert.deepEqual([cache, JSON.parse(text)], ["fwd=partial; stored", {
-      predictions: [7, 0, 11, 3],
-    }]);
+    assert.deepEqual(
+      [cache, JSON.parse(text)],
+      ["fwd=partial; stored", {
+        predictions: [7, 0, 11, 3],
+      }],
+    );
   }
   await assertReplayed(proxy, PATH, "a,b\n1,2\n", { "content-type": "text/csv" });
 

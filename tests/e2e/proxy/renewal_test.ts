@@ -78,10 +78,10 @@ Deno.test("use under a check renews a vector", async (t) => {
       model.behave = (call) => proxy.command("DEL", deleted).then(() => model.answer(call));
       await useAfter(7, "abcd");
       assert.equal(await daysLeft(longer), 93);
-      assert.deepEqual([
-        await proxy.command("TTL", persistent),
-        await proxy.command("TTL", deleted),
-      ], [-1, -2]);
+      assert.deepEqual(
+        [await proxy.command("TTL", persistent), await proxy.command("TTL", deleted)],
+        [-1, -2],
+      );
     },
 
     async "not beyond max-age, even if it was stored before that rule"() {
@@ -146,10 +146,12 @@ Deno.test("the measurement of a noisy model is billed, and ends when its client 
 });
 
 for (
-  const [line, days] of [["--workers 2", 30], ["--proxy-ttl 30d --proxy-revalidate 1d", 23], [
-    "--ttl-rule proxy:e:*=2592000",
-    23,
-  ], ["--proxy-revalidate 0", 23]] as const
+  const [line, days] of [
+    ["--workers 2", 30],
+    ["--proxy-ttl 30d --proxy-revalidate 1d", 23],
+    ["--ttl-rule proxy:e:*=2592000", 23],
+    ["--proxy-revalidate 0", 23],
+  ] as const
 ) {
   Deno.test(`a use just before a shutdown leaves ${days} days with ${line}`, async () => {
     using clock = new ServerClock();

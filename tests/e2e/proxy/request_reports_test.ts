@@ -87,11 +87,10 @@ for (const [http1, traces] of [[true, false], [true, true], [false, false], [fal
         for (const [outcome, id] of [["miss", "u1"], ["hit", undefined]]) {
           await received(await open(chat("secret")));
           const line = await expectReport(200, "whole");
-          assert.deepEqual([line.outcome, line.upstream, line.upstreamRequestId], [
-            outcome,
-            model.url,
-            id,
-          ]);
+          assert.deepEqual(
+            [line.outcome, line.upstream, line.upstreamRequestId],
+            [outcome, model.url, id],
+          );
           assert.equal(
             await proxy.metric("mayfly_proxy_request_duration_seconds_count", outcome),
             1,

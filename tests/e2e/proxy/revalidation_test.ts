@@ -60,11 +60,11 @@ Deno.test("old vectors hit only after a check", async (t) => {
 
     async "a match vouches neither for older vectors nor for those of a model that was rolled back"() {
       for (
-        const [weights, letters, afterMs] of [["1", "ab", 1], ["2", "cd", DAY_MS], [
-          "3",
-          "ef",
-          7 * DAY_MS,
-        ]] as const
+        const [weights, letters, afterMs] of [
+          ["1", "ab", 1],
+          ["2", "cd", DAY_MS],
+          ["3", "ef", 7 * DAY_MS],
+        ] as const
       ) {
         serve(weights);
         await embed(letters);
@@ -78,16 +78,22 @@ Deno.test("old vectors hit only after a check", async (t) => {
     },
 
     async "each set of credentials and parameters has its own checks, which allow for noise"() {
-      const clients = [{}, { fields: { encoding_format: "base64" } }, {
-        headers: { authorization: "k" },
-      }];
+      const clients = [
+        {},
+        { fields: { encoding_format: "base64" } },
+        { headers: { authorization: "k" } },
+      ];
       for (
-        const [scale, calls] of [[1, ["abc"]], [1.001, ["a"]], [1.05, [
-          "a",
-          "ab",
-          "ac",
-          "bc",
-        ]]] as const
+        const [scale, calls] of [
+          [1, ["abc"]],
+          [1.001, ["a"]],
+          [1.05, [
+            "a",
+            "ab",
+            "ac",
+            "bc",
+          ]],
+        ] as const
       ) {
         serve("1", scale);
         for (const client of clients) assert.deepEqual(await embed("abc", client), calls);
@@ -109,9 +115,12 @@ Deno.test("old vectors hit only after a check", async (t) => {
           else sendJson(call, { error: "busy" }, expected);
         };
         const failed = await proxy.post(EMBEDDINGS, { model: "e", input: [..."abc"] });
-        assert.deepEqual([failed.status, model.calls.map(({ json }) => json.input)], [expected, [[
-          "a",
-        ]]]);
+        assert.deepEqual(
+          [failed.status, model.calls.map(({ json }) => json.input)],
+          [expected, [[
+            "a",
+          ]]],
+        );
       }
       model.reset();
       assert.deepEqual(await embed("abc"), ["a"]);

@@ -104,9 +104,11 @@ Deno.test("APIs that are recognized by their answers", async (t) => {
           await proxy.command("TTL", keyOf(await proxy.post(path, { input: "b" }))),
           86_400,
         );
-        assert.deepEqual(model.calls.map(({ json }) => json.input), [["a", "a", "b"], ["c"], [
-          "d",
-        ]]);
+        assert.deepEqual(model.calls.map(({ json }) => json.input), [
+          ["a", "a", "b"],
+          ["c"],
+          ["d"],
+        ]);
       }
     },
 
@@ -147,14 +149,16 @@ Deno.test("APIs that are recognized by their answers", async (t) => {
       const cases: [string, object, object][] = [
         ["/v1/moderations", { input }, { model: "m", results: [MODERATED] }],
         ["/classify", chat("a"), LISTS["/vllm/classify"](["a"])],
-        ["/v1/decisions", { input: "a", questions: [{}] }, {
-          model: "m",
-          answers: [{ type: "predicate" }],
-        }],
-        ["/v1/systemone", { state: "a", questions: { q: {} } }, {
-          model: "m",
-          answers: { q: { type: "noul" } },
-        }],
+        [
+          "/v1/decisions",
+          { input: "a", questions: [{}] },
+          { model: "m", answers: [{ type: "predicate" }] },
+        ],
+        [
+          "/v1/systemone",
+          { state: "a", questions: { q: {} } },
+          { model: "m", answers: { q: { type: "noul" } } },
+        ],
       ];
       for (const [path, request, answer] of cases) {
         assert.equal(await twice(path, request, answer), "hit", path);
@@ -186,10 +190,12 @@ Deno.test("APIs that are recognized by their answers", async (t) => {
           "hit",
         );
         assert.equal(await twice(path, audio(zero), events(done), EVENTS), "hit");
-        const unfit = [["queued", "text/plain"], ['{"job":1}', JSON_TYPE], [
-          events({ delta: "a" }),
-          EVENTS,
-        ], [events({ error: "a" }, done), EVENTS]];
+        const unfit = [
+          ["queued", "text/plain"],
+          ['{"job":1}', JSON_TYPE],
+          [events({ delta: "a" }), EVENTS],
+          [events({ error: "a" }, done), EVENTS],
+        ];
         for (const [text, type] of unfit) {
           assert.match(await twice(path, audio(zero), text, type), /^fwd=miss/);
         }

@@ -148,11 +148,11 @@ for (const [way, envFor] of Object.entries(WAYS)) {
   );
 }
 
-const LISTENERS = [["HTTP/1", true, {}], ["HTTP/2", false, {}], [
-  "fetch",
-  true,
-  FETCH_ENV,
-]] as const;
+const LISTENERS = [
+  ["HTTP/1", true, {}],
+  ["HTTP/2", false, {}],
+  ["fetch", true, FETCH_ENV],
+] as const;
 
 for (const [name, http1, env] of LISTENERS) {
   Deno.test(`paused listeners lose nothing in a small container, with ${name}`, async () => {

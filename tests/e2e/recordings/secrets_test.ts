@@ -41,10 +41,10 @@ Deno.test("a run with secrets leaves none in its files, and replays with any key
   };
   const { result, log } = await runs.run("record", suite(GATEWAY_KEY, "fake5Path".repeat(3)));
   assert.deepEqual(result, [`It is ${GATEWAY_KEY}.`, "fake4Token".repeat(2)]);
-  assert.deepEqual([runs.pathsWith("fake"), runs.paths().filter((it) => /fake/.test(it))], [
-    [],
-    [],
-  ]);
+  assert.deepEqual(
+    [runs.pathsWith("fake"), runs.paths().filter((it) => /fake/.test(it))],
+    [[], []],
+  );
   assert.doesNotMatch(log, /seems to hold/);
   for (const key of [GATEWAY_KEY, fakeKey(2), "placeholder-key", "unused"]) {
     const replayed = await runs.run("replay", suite(key, key === "unused" ? MASK : fakeKey(3)));

@@ -30,14 +30,19 @@ function writeRow(
   [element, value]: Cell,
   metadata: Record<string, string> = {},
 ): string {
-  return writeParquet(folder, `${id}.parquet`, { id: [BigInt(id)], x: [value] }, {
-    schema: [
-      { name: "root", num_children: 2 },
-      { name: "id", type: "INT64", repetition_type: "REQUIRED" },
-      { name: "x", repetition_type: "OPTIONAL", ...element },
-    ],
-    kvMetadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
-  });
+  return writeParquet(
+    folder,
+    `${id}.parquet`,
+    { id: [BigInt(id)], x: [value] },
+    {
+      schema: [
+        { name: "root", num_children: 2 },
+        { name: "id", type: "INT64", repetition_type: "REQUIRED" },
+        { name: "x", repetition_type: "OPTIONAL", ...element },
+      ],
+      kvMetadata: Object.entries(metadata).map(([key, value]) => ({ key, value })),
+    },
+  );
 }
 
 function pandas(name: string, pandasType: string, numpyType: string): Record<string, string> {

@@ -109,11 +109,11 @@ Deno.test("three groups hold a table, and any node serves it", NATS, async (test
     assert.equal((await table(0, second, "status")).match(/9700 rows/g)!.length, 2);
     await table(0, third, "verify", "users", nightFile(folder, 4, ROWS - 300, 60));
     using other = await connect(second.port);
-    const replies = await other.pipeline([["HELLO", "3"], ["CLIENT", "TRACKING", "ON"], [
-      ...GET,
-      "IDS",
-      "1",
-    ]]);
+    const replies = await other.pipeline([
+      ["HELLO", "3"],
+      ["CLIENT", "TRACKING", "ON"],
+      [...GET, "IDS", "1"],
+    ]);
     assert.match(`${plain(replies[2])}`, /^-MOVED /);
   });
 

@@ -152,10 +152,10 @@ Deno.test("Accept selects Arrow, and long replies of both kinds arrive whole", a
   assert.deepEqual([rows.numRows, rows.schema.metadata.get("mayfly.version")], [20_001, "1"]);
   assert.deepEqual(rows.getChild("text")!.get(19_999).trim(), "19999/3");
   const json = await jsonOf(server, ROWS, body);
-  assert.deepEqual([json.rows[19_999].text.trim(), json.statuses.lastIndexOf(1)], [
-    "19999/3",
-    19_999,
-  ]);
+  assert.deepEqual(
+    [json.rows[19_999].text.trim(), json.statuses.lastIndexOf(1)],
+    ["19999/3", 19_999],
+  );
   assert.match(
     await failureOf(server, ROWS, { ids: body.ids.map((id) => [id, id]) }, ARROW),
     /^400 /,

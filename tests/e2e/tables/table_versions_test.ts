@@ -145,10 +145,10 @@ Deno.test("--latest keeps each key's newest row, and counts only the nulls of th
   const path = `${folder.path}/events`;
   const load = ["load", "users", path, ...BY_ID, "--latest", "at", "--columns", "x"];
   assert.match(await table(0, server, ...load), /x +float64, 0 nulls\n.* left out 4 rows/);
-  assert.deepEqual(await ask(server, "TABLE.GET", "users", "IDS", "a", "b"), [["x", "3"], [
-    "x",
-    "5",
-  ]]);
+  assert.deepEqual(await ask(server, "TABLE.GET", "users", "IDS", "a", "b"), [
+    ["x", "3"],
+    ["x", "5"],
+  ]);
   await table(0, server, "verify", "users", path, "--latest", "at");
   part("2", [1n, 9n, 2n], [4, 7, 6]);
   assert.match(await table(1, server, ...load), /the key "b" has its latest value both in/);

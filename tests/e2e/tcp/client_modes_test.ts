@@ -124,10 +124,12 @@ Deno.test("CLIENT NO-TOUCH leaves access times alone, other reads do not", async
   await client.pipeline([["RESTORE", "a", "0", dump as Uint8Array, "REPLACE", "IDLETIME", "500"]]);
   const idle = async () => plain(await client.command("OBJECT", "IDLETIME", "a")) as number;
   assert.ok(await idle() >= 500);
-  await client.pipeline([["CLIENT", "NO-TOUCH", "ON"], ["GET", "a"], ["MGET", "a"], [
-    "STRLEN",
-    "a",
-  ]]);
+  await client.pipeline([
+    ["CLIENT", "NO-TOUCH", "ON"],
+    ["GET", "a"],
+    ["MGET", "a"],
+    ["STRLEN", "a"],
+  ]);
   assert.ok(await idle() >= 500, "NO-TOUCH");
   await client.pipeline([["CLIENT", "NO-TOUCH", "OFF"], ["GET", "a"]]);
   assert.ok(await idle() < 500, "a read");

@@ -72,11 +72,12 @@ Deno.test("EXEC replaces replies beyond the limit with errors, and runs the rest
   using client = await connect(server.port);
   await other.command("SET", "k", payload(10_000, 1));
   const bytesBefore = await infoNumber(other, "used_memory_rss");
-  const queued = [["SET", "a", "1"], ["MGET", ...sameKeys(100_000)], ["INCR", "a"], [
-    "MGET",
-    "a",
-    "b",
-  ]];
+  const queued = [
+    ["SET", "a", "1"],
+    ["MGET", ...sameKeys(100_000)],
+    ["INCR", "a"],
+    ["MGET", "a", "b"],
+  ];
   for (const command of [["MULTI"], ...queued]) await client.command(...command);
   const replies = await client.command("EXEC") as Reply[];
   assert.deepEqual([replies[0], replies[2], replies[3]].map(plain), ["+OK", 2, ["2", null]]);

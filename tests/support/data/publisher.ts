@@ -21,10 +21,12 @@ export async function publish(client: RespClient, version: number): Promise<void
 
 /** Returns the published version, which must be complete and agree with the history. */
 export async function publishedVersion(client: RespClient): Promise<number> {
-  const replies = await client.pipeline([["MULTI"], ["HVALS", "{p}items"], [
-    "JSON.ARRLEN",
-    "{p}history",
-  ], ["EXEC"]]);
+  const replies = await client.pipeline([
+    ["MULTI"],
+    ["HVALS", "{p}items"],
+    ["JSON.ARRLEN", "{p}history"],
+    ["EXEC"],
+  ]);
   const [values, length] = plain(replies.at(-1)!) as [string[], number];
   assert.deepEqual(values.map(Number), FIELDS.map(() => length - 1));
   return length - 1;

@@ -102,10 +102,10 @@ export const LOADS: Readonly<Record<string, Load>> = {
   "RESP: the most arguments, and the longest request": {
     async run(server) {
       await sendAll(server, 1, [withMostKeys("EXISTS", "k"), withMostKeys("BLPOP", "0.01")]);
-      await sendAll(server, 1, [["HSET", "hash", ...fields(600, 100_000)], [
-        "ECHO",
-        bytes(60 * MIB),
-      ]]);
+      await sendAll(server, 1, [
+        ["HSET", "hash", ...fields(600, 100_000)],
+        ["ECHO", bytes(60 * MIB)],
+      ]);
     },
   },
   "RESP: large values from several clients": {

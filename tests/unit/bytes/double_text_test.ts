@@ -9,18 +9,29 @@ function parsed(parse: typeof parseDouble, text: string): number {
 }
 
 const NUMBERS: readonly (readonly [string, number])[] = [
-  ...[["0", 0], ["-0", -0], ["007", 7], ["-12.5", -12.5], [".5", 0.5], ["-.5", -0.5], [
-    "5.",
-    5,
-  ]] as const,
-  ...[["+1", 1], ["1e3", 1000], ["1E-2", 0.01], ["0x10", 16], ["0x1.8p1", 3], [
-    "-0xAp-1",
-    -5,
-  ]] as const,
-  ...[["inf", Infinity], ["-Infinity", -Infinity], ["0.1", 0.1], [
-    "123456789.123456",
-    123456789.123456,
-  ]] as const,
+  ...[
+    ["0", 0],
+    ["-0", -0],
+    ["007", 7],
+    ["-12.5", -12.5],
+    [".5", 0.5],
+    ["-.5", -0.5],
+    ["5.", 5],
+  ] as const,
+  ...[
+    ["+1", 1],
+    ["1e3", 1000],
+    ["1E-2", 0.01],
+    ["0x10", 16],
+    ["0x1.8p1", 3],
+    ["-0xAp-1", -5],
+  ] as const,
+  ...[
+    ["inf", Infinity],
+    ["-Infinity", -Infinity],
+    ["0.1", 0.1],
+    ["123456789.123456", 123456789.123456],
+  ] as const,
   ["123456789012345678901", 123456789012345680000],
 ];
 const NONE = [
@@ -56,10 +67,13 @@ Deno.test("parseDouble() reads decimal, hexadecimal and infinite numbers, and no
 });
 
 Deno.test("parseBound() skips leading blanks, reads an empty text as 0 and an overflow as infinity", () => {
-  const cases = [["", 0], [" 1", 1], ["1e400", Infinity], ["-1e400", -Infinity], [
-    "1e-400",
-    0,
-  ]] as const;
+  const cases = [
+    ["", 0],
+    [" 1", 1],
+    ["1e400", Infinity],
+    ["-1e400", -Infinity],
+    ["1e-400", 0],
+  ] as const;
   for (const [text, value] of cases) assert.equal(parsed(parseBound, text), value, text);
   for (const text of ["x", "1 ", "nan"]) assert.equal(parsed(parseBound, text), NaN, text);
 });

@@ -4,10 +4,11 @@ import { ROOT } from "../../support/servers/serve_task.ts";
 
 Deno.test("only the cluster thread imports NATS packages", async () => {
   for (
-    const [entry, isImporting] of [["main", false], ["threads/worker_thread", false], [
-      "threads/cluster_thread",
-      true,
-    ]]
+    const [entry, isImporting] of [
+      ["main", false],
+      ["threads/worker_thread", false],
+      ["threads/cluster_thread", true],
+    ]
   ) {
     const args = ["info", "--json", `src/${entry}.ts`];
     const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).output();

@@ -131,11 +131,10 @@ Deno.test("trimming with ACKED, CLAIM and XINFO do not read all pending entries"
   };
   const steps = await countCalls(RowTree.prototype, "next", async () => {
     assert.match(String(await run(client, words("XINFO STREAM x FULL"))), /nacked-count,1,/);
-    assert.deepEqual([await claim(3), await claim(9), await claim(9)], [
-      ["950-0", "600-0", "900-0"],
-      ["700-0"],
-      undefined,
-    ]);
+    assert.deepEqual(
+      [await claim(3), await claim(9), await claim(9)],
+      [["950-0", "600-0", "900-0"], ["700-0"], undefined],
+    );
     assert.equal(await run(client, words("XADD x ACKED MAXLEN 990 * f v"), words("XLEN x")), 990);
   });
   assert.ok(steps < 200, `${steps} rows`);

@@ -80,10 +80,11 @@ Deno.test("parseConfigFile() never guesses what belongs to a password", () => {
 });
 
 Deno.test("rewriteConfigFile() changes only values, and keeps line endings, separators, quotes and comments", () => {
-  const values = new Map<FlagName, string>([["port", "7"], ["max-clients", "8"], [
-    "fsync",
-    "never",
-  ]]);
+  const values = new Map<FlagName, string>([
+    ["port", "7"],
+    ["max-clients", "8"],
+    ["fsync", "never"],
+  ]);
   for (const end of ["\n", "\r\n", "\r"]) {
     const lines = ["# all", "  port = 1 # main", 'max-clients "5"', "maxmemory 64 MB", ""];
     const wanted = ["# all", "  port = 7 # main", 'max-clients "8"', "maxmemory 64 MB"];

@@ -128,10 +128,11 @@ Deno.test("every setting has the same value after CONFIG SET, CONFIG REWRITE and
 
 Deno.test("rewriteParameters() changes a line in place, and adds none for a default", () => {
   const server = start("lua-time-limit 9 # short\n");
-  setParameters(server.parameters, [["busy-reply-threshold", "12"], ["hz", "10"], [
-    "slave-priority",
-    "4",
-  ]]);
+  setParameters(server.parameters, [
+    ["busy-reply-threshold", "12"],
+    ["hz", "10"],
+    ["slave-priority", "4"],
+  ]);
   assert.equal(
     server.rewrite(),
     "lua-time-limit 12 # short\nmaxmemory-policy noeviction\nreplica-priority 4\n",
@@ -143,10 +144,10 @@ Deno.test("a rewritten file keeps its eviction policy, even if a line of Redis's
     const server = start(text);
     setParameters(server.parameters, [["hz", "20"]]);
     const { evictionPolicy, policyReason } = start(server.rewrite()).config;
-    assert.deepEqual([evictionPolicy, policyReason], [
-      server.config.evictionPolicy,
-      "as configured",
-    ]);
+    assert.deepEqual(
+      [evictionPolicy, policyReason],
+      [server.config.evictionPolicy, "as configured"],
+    );
   }
 });
 

@@ -616,10 +616,11 @@ Deno.test("parseConfig() rejects what the disk cache cannot be combined with", (
       "--cluster nats://127.0.0.1",
     ]
   ) {
-    const parsed = parseConfig(`--disk-cache 1gb ${flags}`.split(" "), {}, {
-      coreCount: 1,
-      memoryBytes: 2 ** 32,
-    });
+    const parsed = parseConfig(
+      `--disk-cache 1gb ${flags}`.split(" "),
+      {},
+      { coreCount: 1, memoryBytes: 2 ** 32 },
+    );
     assert.ok(
       "error" in parsed &&
         parsed.error.startsWith(`--disk-cache cannot be combined with ${flags.split(" ")[0]}`),

@@ -176,10 +176,7 @@ Deno.test("setParameters() applies values that other threads then see", () => {
 
 Deno.test("setParameters() ignores surrounding spaces as flags do", () => {
   const { parameters, second } = open();
-  const pairs = [["maxmemory", "64 MiB\r"], [
-    "maxmemory-policy",
-    " allkeys-lfu ",
-  ]];
+  const pairs = [["maxmemory", "64 MiB\r"], ["maxmemory-policy", " allkeys-lfu "]];
   assert.equal(setParameters(parameters, pairs as [string, string][]), null);
   assert.equal(second.maxmemoryBytes, 64 * 1024 ** 2);
 });

@@ -8,11 +8,12 @@ import { parseConfig } from "../../support/engine/parsed_config.ts";
 
 const FACTS = { coreCount: 2, memoryBytes: 2 ** 33 };
 /** A time and its value, by the unit at the end of a field's name. */
-const SAMPLES = [[/Us$/, "0.5ms", 500], [/Ms(?:Max)?$/, "1.1s", 1100], [/S$/, "1.1H", 3960], [
-  /Minutes$/,
-  "2h",
-  120,
-]] as const;
+const SAMPLES = [
+  [/Us$/, "0.5ms", 500],
+  [/Ms(?:Max)?$/, "1.1s", 1100],
+  [/S$/, "1.1H", 3960],
+  [/Minutes$/, "2h", 120],
+] as const;
 
 Deno.test("every setting that is a time accepts a unit, from every source", () => {
   for (const [unit, text, value] of SAMPLES) {

@@ -199,11 +199,10 @@ Deno.test("SampleColumns leaves a gap for missing samples, and drops the oldest"
   columns.append(message(22));
   assert.deepEqual(columns.times, [2, 3, 4, 20, 21, 22]);
   assert.deepEqual(columns.heat, [[2], [3], null, [20], [21], [22]]);
-  assert.deepEqual([columns.last("keys"), columns.last("nosuch"), columns.lastAtMs], [
-    220,
-    0,
-    22_000,
-  ]);
+  assert.deepEqual(
+    [columns.last("keys"), columns.last("nosuch"), columns.lastAtMs],
+    [220, 0, 22_000],
+  );
 });
 
 Deno.test("SampleColumns counts the events of a sample that is longer than a second", () => {

@@ -84,9 +84,12 @@ test("a transaction that reads from disk loses no key to eviction ahead of its w
   for (const key of keys) await server.ask("SET", key, valueOf(key, 64_000));
   // The bound on the effects of these commands exceeds the free memory. Their writes fit.
   const appends = Array.from({ length: 400 }, () => ["APPEND", "cold", "x"]);
-  const replies = await server.client.pipeline([["MULTI"], ...appends, ["EXISTS", ...keys], [
-    "EXEC",
-  ]]);
+  const replies = await server.client.pipeline([
+    ["MULTI"],
+    ...appends,
+    ["EXISTS", ...keys],
+    ["EXEC"],
+  ]);
   assert.deepEqual(plain(replies.at(-1)!), [...appends.map((_, i) => 8001 + i), keys.length]);
   assert.equal(server.store.totals().evicted, 0);
   await server.check();

@@ -52,12 +52,12 @@ test("a script gets the same results for undeclared values on disk as in memory"
 test("a script in a transaction reads its keys from disk after SELECT", async () => {
   const server = new Server(), script = "redis.call('select', 0) return redis.call('get', KEYS[1])";
   await server.putOnDisk(["a"]);
-  const replies = await server.client.pipeline([["SELECT", "1"], ["MULTI"], [
-    "EVAL",
-    script,
-    "1",
-    "a",
-  ], ["EXEC"]]);
+  const replies = await server.client.pipeline([
+    ["SELECT", "1"],
+    ["MULTI"],
+    ["EVAL", script, "1", "a"],
+    ["EXEC"],
+  ]);
   assert.deepEqual(plain(replies[3]), [valueOf("a")]);
   await server.check();
 });

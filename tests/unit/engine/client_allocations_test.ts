@@ -237,11 +237,11 @@ Deno.test("watches, subscriptions and blocked keys are limited for all clients o
 Deno.test("names, ACL rules and quoted arguments are limited", async () => {
   const run = start()(), long = "x".repeat(MIB);
   for (
-    const words of [["CLIENT", "SETNAME"], ["CLIENT", "SETINFO", "LIB-VER"], [
-      "HELLO",
-      "2",
-      "SETNAME",
-    ]]
+    const words of [
+      ["CLIENT", "SETNAME"],
+      ["CLIENT", "SETINFO", "LIB-VER"],
+      ["HELLO", "2", "SETNAME"],
+    ]
   ) assert.match(await run(words, long), /^-ERR name .*4096/);
   assert.ok((await run("EXPIRE", "k", "1", long)).length < 2000);
   await run("AUTH", long, "password");

@@ -33,10 +33,10 @@ function createServer() {
 Deno.test("the first write after a soft-ttl miss starts from an absent key, also after a restart", async () => {
   const { holder, other, miss, assertRecovered } = createServer();
   await miss("SET llm:a old", "GET llm:a");
-  assert.deepEqual([await holder.run("SET llm:a new NX"), await other.run("GET llm:a")], [
-    "OK",
-    "new",
-  ]);
+  assert.deepEqual(
+    [await holder.run("SET llm:a new NX"), await other.run("GET llm:a")],
+    ["OK", "new"],
+  );
   assert.equal(await other.run("TTL llm:a"), "3600");
   await miss("SET llm:b old", "GETEX llm:b EX 500");
   assert.equal(await holder.run("APPEND llm:b new"), "3");

@@ -9,9 +9,12 @@ import {
 
 Deno.test("CompactorPace slows down for a trickle of writes, unless the disk is short or fails", () => {
   for (
-    const change of [{ bytes: 1e7 }, { bytesMax: 1e6 }, { isFailed: true }, {
-      isSpaceMissing: true,
-    }]
+    const change of [
+      { bytes: 1e7 },
+      { bytesMax: 1e6 },
+      { isFailed: true },
+      { isSpaceMissing: true },
+    ]
   ) {
     const ring = {
       bytes: 0,

@@ -53,8 +53,8 @@ const SCENARIOS: Record<string, Scenario> = {
       times(1500, (i) => `${i % 3} ${i}<200>`)
     };
       ${
-      times(300, (i) => `XADD x 1-${i} f <1000>; HSET h${i} f v g <${i}>;`)
-    } HEXPIRE h1 99 FIELDS 1 f`,
+        times(300, (i) => `XADD x 1-${i} f <1000>; HSET h${i} f v g <${i}>;`)
+      } HEXPIRE h1 99 FIELDS 1 f`,
     reads: "LINDEX l 1400; ZRANGE z 700 702; XINFO STREAM x",
   },
   "consumer groups": {

@@ -79,9 +79,16 @@ for (const [name, columns] of Object.entries(TABLES)) {
 Deno.test("a restored row keeps its fields' TTLs, and takes writes", async () => {
   const { ask, client, path, store } = startTable();
   await client.command(
-    ...hsetrows(["row"], [["a", "FP32", [1.125]], ["b", "FP64", [1234567891]], ["c", "FP32", [
-      0.125,
-    ]]]),
+    ...hsetrows(
+      ["row"],
+      [
+        ["a", "FP32", [1.125]],
+        ["b", "FP64", [1234567891]],
+        ["c", "FP32", [
+          0.125,
+        ]],
+      ],
+    ),
   );
   await ask("HPEXPIRE", "row", "1000", "FIELDS", "1", "a");
   await ask("HPEXPIRE", "row", "3000", "FIELDS", "1", "c");

@@ -77,11 +77,10 @@ Deno.test("the snapshot of a migration has only its keys, and no libraries or da
   const part: SnapshotPart = { has: (shard, ref) => store.copyKey(shard, ref).database === 1 };
   const found = new StateModel();
   assert.ok("ok" in recover(snapshotOf(path, { part }), found));
-  assert.deepEqual([[...found.entries.keys()], found.libraries.size, found.table], [
-    ["1:moves"],
-    0,
-    null,
-  ]);
+  assert.deepEqual(
+    [[...found.entries.keys()], found.libraries.size, found.table],
+    [["1:moves"], 0, null],
+  );
 });
 
 Deno.test("a snapshot succeeds if a library is deleted after it was listed", () => {

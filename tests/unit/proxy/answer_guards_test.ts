@@ -85,11 +85,11 @@ Deno.test("the proxy does not advise caching a path that changes a conversation"
 
 Deno.test("--proxy-other-paths no admits inference, but no path that only ends like it", () => {
   const root = "http://model.invalid";
-  const cases = [["POST", "/predict", true], ["POST", "/api/delete", false], [
-    "GET",
-    "/admin;/models",
-    false,
-  ]] as const;
+  const cases = [
+    ["POST", "/predict", true],
+    ["POST", "/api/delete", false],
+    ["GET", "/admin;/models", false],
+  ] as const;
   for (const [method, path, isAdmitted] of cases) {
     assert.equal(isInference(method, root + path, root, false), isAdmitted, path);
   }

@@ -23,12 +23,17 @@ async function decode(encoding: Encoding, body: string, step: number): Promise<s
   const { promise, resolve } = Promise.withResolvers<string | null>();
   const head = { status: 200, headers: [], lengthBytes: Infinity, isCloseDelimited: false };
   let text = "";
-  const decoder = new BodyDecoder(encoding, head, { pause() {}, resume() {}, cancel() {} }, {
-    onData(piece) {
-      text += Buffer.from(piece).toString("latin1");
+  const decoder = new BodyDecoder(
+    encoding,
+    head,
+    { pause() {}, resume() {}, cancel() {} },
+    {
+      onData(piece) {
+        text += Buffer.from(piece).toString("latin1");
+      },
+      onEnd: (breakage) => resolve(breakage === null ? text : null),
     },
-    onEnd: (breakage) => resolve(breakage === null ? text : null),
-  });
+  );
   for (let at = 0; at < body.length; at += step) {
     decoder.onData(new Uint8Array(Buffer.from(body.slice(at, at + step), "latin1")));
     if (step % 2 === 1) await nextTurn();

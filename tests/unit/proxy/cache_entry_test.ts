@@ -46,9 +46,12 @@ Deno.test("ageS() rounds down to seconds, and is never negative", () => {
 });
 
 Deno.test("an answer with malformed headers or an impossible length is no entry", () => {
-  const faults = [{ headers: ["ab"] }, { headers: [null] }, { plainBytes: -9 }, {
-    plainBytes: 1e15,
-  }];
+  const faults = [
+    { headers: ["ab"] },
+    { headers: [null] },
+    { plainBytes: -9 },
+    { plainBytes: 1e15 },
+  ];
   for (const fault of faults) {
     const description = { ...STORED, headers: [], ...fault as object };
     assert.equal(decodeAnswer(encodeEntry({ description, body: Uint8Array.of(1) })), null);

@@ -72,10 +72,10 @@ Deno.test("two bodies share a key exactly if their top-level fields are equal", 
       const first = keysOf({ json: JSON.stringify({ ...a, input: ["x"] }) });
       const second = keysOf({ json: ` { "input": ["x"]${spaced} }` });
       const isEqual = sorted(a) === sorted(b);
-      assert.deepEqual([first.answer === second.answer, first.input === second.input], [
-        isEqual,
-        isEqual,
-      ]);
+      assert.deepEqual(
+        [first.answer === second.answer, first.input === second.input],
+        [isEqual, isEqual],
+      );
     }),
     { numRuns: 2000 },
   );

@@ -120,11 +120,10 @@ Deno.test("an error for some inputs names the client's positions, and is not sen
     using s = await start();
     const requests = s.answerWith(() => sent, status);
     await classify(s, "abb");
-    assert.deepEqual([s.last.status, JSON.parse(s.last.text), requests.length], [
-      status,
-      received,
-      1,
-    ]);
+    assert.deepEqual(
+      [s.last.status, JSON.parse(s.last.text), requests.length],
+      [status, received, 1],
+    );
   }
 });
 
@@ -135,10 +134,10 @@ Deno.test("results of two models are computed again only on a server without sid
       classified(input, { model: `m-${input[0]}`, ...input[0] === "a" && { id } })
     );
     await classify(s, "ab");
-    assert.deepEqual([s.last.status, requests.map(({ input }) => input.join("")).join()], [
-      status,
-      sent,
-    ]);
+    assert.deepEqual(
+      [s.last.status, requests.map(({ input }) => input.join("")).join()],
+      [status, sent],
+    );
   }
 });
 

@@ -125,10 +125,10 @@ Deno.test("tensorContent() and findId() find the ID that JSON.parse() finds", ()
   fc.assert(
     fc.property(noise, fc.jsonValue(), changes, (id, other, faults) => {
       const body = mutated(tensors({ a: { id: "x", other }, id, inputs: [TENSOR] })[0], faults);
-      const content = tensorContent({ method: "POST", url: INFER, headers: [] }, {
-        body,
-        fields: fieldsOf(body),
-      });
+      const content = tensorContent(
+        { method: "POST", url: INFER, headers: [] },
+        { body, fields: fieldsOf(body) },
+      );
       const span = findId(body);
       if (content === null) {
         return assert.ok(faults.length > 0 || id === "");

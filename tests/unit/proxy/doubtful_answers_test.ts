@@ -128,10 +128,12 @@ const HITS: Record<string, Exchange> = {
     { temperature: 0, max_tokens: 1 },
     { choices: [{ text: "", logprobs: { tokens: ["a"] }, finish_reason: "length" }] },
   ],
-  "empty lists of searches": chat({ content: "a", refusal: null, annotations: [] }, "stop", {}, {
-    citations: [],
-    search_results: null,
-  }),
+  "empty lists of searches": chat(
+    { content: "a", refusal: null, annotations: [] },
+    "stop",
+    {},
+    { citations: [], search_results: null },
+  ),
   "citations of the request's documents": [
     "/v1/chat",
     { temperature: 0 },

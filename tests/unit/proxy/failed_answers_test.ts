@@ -88,11 +88,11 @@ Deno.test("a provider's own report of an error counts beside a stop", () => {
       { error: { code: 502 } },
     ]
   ) assertChoice(false, { content: "a" }, fields);
-  assertChoice(true, { content: "a" }, {
-    native_finish_reason: "STOP",
-    matched_stop: "error",
-    error: null,
-  });
+  assertChoice(
+    true,
+    { content: "a" },
+    { native_finish_reason: "STOP", matched_stop: "error", error: null },
+  );
   const choices = [{ text: "a", finish_reason: "stop" }];
   assert.ok(!isGood(CHAT, { choices, x_groq: { error: "over_capacity" } }));
   assert.deepEqual(

@@ -77,11 +77,10 @@ test("a client that does not read holds one piece, until it is disconnected", as
     await front.advance(durationMs);
     assert.deepEqual([body.pieces.length, body.isClosed], [9, false]);
     await front.advance(1);
-    assert.deepEqual([body.isClosed, socket.isClosed, front.exchanges.splice(0).length], [
-      true,
-      true,
-      1,
-    ]);
+    assert.deepEqual(
+      [body.isClosed, socket.isClosed, front.exchanges.splice(0).length],
+      [true, true, 1],
+    );
     charge.release();
   }
 });

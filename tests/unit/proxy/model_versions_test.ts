@@ -17,11 +17,12 @@ Deno.test("a streamed change through the proxy retires that model's answers at o
   const names = ["m", "M:latest", "library/m"];
   await s.expect("a", "miss 1", {}, "other:1b");
   for (const name of names) await s.expect("a", "miss 1", {}, name);
-  const changes = [["create", 2, "miss 2"], ["pull", 3, "miss 3"], ["delete", 0, "miss"], [
-    "copy",
-    1,
-    "hit 1",
-  ]] as const;
+  const changes = [
+    ["create", 2, "miss 2"],
+    ["pull", 3, "miss 3"],
+    ["delete", 0, "miss"],
+    ["copy", 1, "hit 1"],
+  ] as const;
   for (const [verb, weights, outcome] of changes) {
     await s.post({ weights }, {}, `/api/${verb}`);
     for (const name of names) await s.expect("a", outcome, {}, name);

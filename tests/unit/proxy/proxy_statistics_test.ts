@@ -129,9 +129,10 @@ Deno.test("a worker whose failures have been reported leaves the next warning to
   for (const each of [a, b]) each.addUnreportedFailure();
   assert.deepEqual(b.claimWarning(1000, 500), { count: 2 });
   b.addUnreportedFailure();
-  assert.deepEqual([a, b].map((each) => each.claimWarning(2000, 500)), [{ count: 0 }, {
-    count: 1,
-  }]);
+  assert.deepEqual([a, b].map((each) => each.claimWarning(2000, 500)), [
+    { count: 0 },
+    { count: 1 },
+  ]);
 });
 
 Deno.test("the history has the times of hits and misses for a minute", () => {

@@ -180,14 +180,17 @@ Deno.test("a text as long as the largest request is searched", () => {
 });
 
 Deno.test("a request's credentials are secrets, but not the names and IDs beside them", () => {
-  const { secrets, placeholders } = new Credentials([
-    ["authorization", "AWS4-HMAC-SHA256 SignedHeaders=content-type;host, Signature=f00dfeed1234"],
-    ["cookie", "preferred-theme=solarized-dark; session=f00dfeed5678"],
-    ["helicone-auth", "Bearer some/gateway-key"],
-    ["idempotency-key", RANDOM],
-    ["x-api-key", "unused"],
-    ["x-portkey-provider", "azure-openai"],
-  ], []);
+  const { secrets, placeholders } = new Credentials(
+    [
+      ["authorization", "AWS4-HMAC-SHA256 SignedHeaders=content-type;host, Signature=f00dfeed1234"],
+      ["cookie", "preferred-theme=solarized-dark; session=f00dfeed5678"],
+      ["helicone-auth", "Bearer some/gateway-key"],
+      ["idempotency-key", RANDOM],
+      ["x-api-key", "unused"],
+      ["x-portkey-provider", "azure-openai"],
+    ],
+    [],
+  );
   const forms: string[] = ["some/gateway-key", "some%2Fgateway-key", "some\\/gateway-key"];
   assert.deepEqual([...secrets], ["f00dfeed1234", "f00dfeed5678", ...forms]);
   assert.equal(withoutWords("a\\nunused unused2", placeholders), `a\\n${MASK} unused2`);

@@ -202,10 +202,10 @@ Deno.test("objects, and the plain text of other tools, are no malformed argument
       chatStream([{ tool_calls: [custom, call({ text }, { index: 1 })] }]),
       [
         RESPONSES,
-        response([{ type: "custom_tool_call", input: text }, {
-          type: "mcp_call",
-          arguments: text,
-        }]),
+        response([
+          { type: "custom_tool_call", input: text },
+          { type: "mcp_call", arguments: text },
+        ]),
       ],
       responseStream(
         [{ type: "response.custom_tool_call_input.delta", output_index: 0, delta: text }],

@@ -44,10 +44,11 @@ Deno.test("a new limit on the length of inputs is noticed in any order of the in
   const texts = [5, 60, 300, 310, 320, 600, 610].map((length) => "x".repeat(length));
   const single = texts.map((text) => [text]);
   for (
-    const [path, batches] of [["/v1/embeddings", [texts]], ["/v1/embeddings", single], [
-      "/v1/models/m:embedContent",
-      single,
-    ]] as const
+    const [path, batches] of [
+      ["/v1/embeddings", [texts]],
+      ["/v1/embeddings", single],
+      ["/v1/models/m:embedContent", single],
+    ] as const
   ) {
     using job = new WeeklyJob();
     job.path = path;

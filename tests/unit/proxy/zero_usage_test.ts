@@ -108,17 +108,22 @@ Deno.test("withZeroUsage() counts the memory of its edits, and pauses in a long 
   assert.ok(chargedBytes > stream.length, `${chargedBytes}`);
   const headers: Header[] = [["content-type", EVENTS]];
   const description = { storedAtMs: 0, modelMs: 0, tokens: 12, headers };
-  const steps = withZeroUsage(apiNamed(CHAT), { description, body: Buffer.from(stream) }, {
-    add() {},
-  });
+  const steps = withZeroUsage(
+    apiNamed(CHAT),
+    { description, body: Buffer.from(stream) },
+    { add() {} },
+  );
   assert.equal([...steps].length, Math.floor(10_000 / 64));
 });
 
 const EVENT_LISTS = fc.array(
-  fc.record({
-    content: fc.oneof(fc.jsonValue(), fc.constant({ usage: 7, text: 'data: {"usage":7}' })),
-    usage: fc.jsonValue(),
-  }, { requiredKeys: [] }),
+  fc.record(
+    {
+      content: fc.oneof(fc.jsonValue(), fc.constant({ usage: 7, text: 'data: {"usage":7}' })),
+      usage: fc.jsonValue(),
+    },
+    { requiredKeys: [] },
+  ),
   { maxLength: 5 },
 );
 

@@ -137,11 +137,17 @@ Deno.test("readPayload() reverses stringPayload()", () => {
 
 Deno.test("readPayload() reverses hashPayload(), with and without field TTLs", () => {
   const fields = fc.uniqueArray(
-    fc.record({
-      name: fc.uint8Array({ maxLength: 20 }),
-      value: fc.oneof(fc.uint8Array({ maxLength: 100 }), fc.integer().map((n) => bytes(String(n)))),
-      expiresAtMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 46 - 1 })),
-    }, { noNullPrototype: true }),
+    fc.record(
+      {
+        name: fc.uint8Array({ maxLength: 20 }),
+        value: fc.oneof(
+          fc.uint8Array({ maxLength: 100 }),
+          fc.integer().map((n) => bytes(String(n))),
+        ),
+        expiresAtMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 46 - 1 })),
+      },
+      { noNullPrototype: true },
+    ),
     { minLength: 1, maxLength: 100, selector: ({ name }) => name.join() },
   );
   fc.assert(fc.property(fields, (all) => assert.deepEqual(readPayload(payloadOf(all)), all)));

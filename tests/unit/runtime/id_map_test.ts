@@ -9,11 +9,10 @@ Deno.test("IdMap keeps insertion order while it reuses the places of deleted val
     if (step % 3 === 0) assert.equal(map.delete(id), model.delete(id));
     else [map, model].forEach((each) => each.set(id, value));
     assert.deepEqual([...map], [...model.values()]);
-    assert.deepEqual([map.size, map.has(id), map.get(id)], [
-      model.size,
-      model.has(id),
-      model.get(id),
-    ]);
+    assert.deepEqual(
+      [map.size, map.has(id), map.get(id)],
+      [model.size, model.has(id), model.get(id)],
+    );
   }
 });
 

@@ -16,10 +16,10 @@ function* work(log: string[], ...yielded: unknown[]): Generator<unknown, string>
 
 Deno.test("runPaced() pauses when the slice is over, and after a promise that the work yields", async () => {
   for (
-    const [sliceMs, expected] of [[0, "step pause step ready pause"], [
-      1e9,
-      "step step ready pause",
-    ]] as const
+    const [sliceMs, expected] of [
+      [0, "step pause step ready pause"],
+      [1e9, "step step ready pause"],
+    ] as const
   ) {
     const log: string[] = [], pause = () => Promise.resolve(log.push("pause"));
     const ready = new Promise((resolve) => setTimeout(() => resolve(log.push("ready"))));

@@ -20,8 +20,8 @@ Deno.test("connectTcp() resolves a name itself before Deno 2.9", async () => {
     Object.defineProperty(Deno, "version", { value: { deno: "2.8.3" } });
     Deno.connect = ({ hostname }) => Promise.reject(console.log(hostname));
     const { connectTcp } = await import("${
-    import.meta.resolve("../../../src/runtime/tcp_connect.ts")
-  }");
+      import.meta.resolve("../../../src/runtime/tcp_connect.ts")
+    }");
     await connectTcp("localhost", 1, new AbortController().signal).catch(() => {});`;
   const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["eval", program] }).output();
   assert.match(new TextDecoder().decode(stdout), /^127\.0\.0\.1$/m);

@@ -31,11 +31,12 @@ Deno.test("formatGeneral() writes at most the requested digits, correctly rounde
     const precision = 1 + random.below(17), text = formatGeneral(value, precision);
     assert.equal(Number(text), Number(value.toPrecision(precision)), `${value} to ${precision}`);
   }
-  const cases = [[0.125, 2, "0.12"], [0.375, 2, "0.38"], [0.00001, 14, "1e-05"], [
-    -12.5,
-    3,
-    "-12.5",
-  ]];
+  const cases = [
+    [0.125, 2, "0.12"],
+    [0.375, 2, "0.38"],
+    [0.00001, 14, "1e-05"],
+    [-12.5, 3, "-12.5"],
+  ];
   for (const [value, precision, text] of cases) {
     assert.equal(formatGeneral(+value, +precision), text);
   }

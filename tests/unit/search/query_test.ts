@@ -68,10 +68,11 @@ Deno.test("tags, numbers and positions filter documents", () => {
     ...["@g:[13.41 52.5 600 m]", "@hidden:{x}", "* # FILTER n 5 (10", "* # INKEYS 1 j"],
     "@t:{green} @n:[0 1] | @t:{red} # DIALECT 1",
   ]);
-  check({ t: "A*B" }, ["@t:{$tag}", "-@n:[-inf +inf]", "ismissing(@n)"], [
-    "@n:[-inf +inf]",
-    "ismissing(@t)",
-  ]);
+  check(
+    { t: "A*B" },
+    ["@t:{$tag}", "-@n:[-inf +inf]", "ismissing(@n)"],
+    ["@n:[-inf +inf]", "ismissing(@t)"],
+  );
   check({ t: "axb" }, [], ["@t:{$tag}"]);
 });
 

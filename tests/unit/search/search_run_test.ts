@@ -69,11 +69,10 @@ Deno.test("a search finds what a model finds, also while other documents change 
     );
   }
   for (const key of model.keys()) indexed.remove(key);
-  assert.deepEqual([index.numbers.bytes, index.word(SLOT.termCount), index.word(SLOT.wordCount)], [
-    0,
-    0,
-    0,
-  ]);
+  assert.deepEqual(
+    [index.numbers.bytes, index.word(SLOT.termCount), index.word(SLOT.wordCount)],
+    [0, 0, 0],
+  );
 });
 
 Deno.test("hits are ranked by BM25", () => {

@@ -18,9 +18,12 @@ const READERS: Record<string, (path: string) => unknown> = {
 Deno.test("a missing file is reported with the absolute path that was tried", () => {
   const tried = JSON.stringify(resolve("missing"));
   for (const [flag, read] of Object.entries(READERS)) {
-    assert.deepEqual([read("missing"), read(resolve("missing"))], [
-      { error: `cannot read ${flag} "missing": no such file at ${tried}` },
-      { error: `cannot read ${flag} ${tried}: no such file` },
-    ]);
+    assert.deepEqual(
+      [read("missing"), read(resolve("missing"))],
+      [
+        { error: `cannot read ${flag} "missing": no such file at ${tried}` },
+        { error: `cannot read ${flag} ${tried}: no such file` },
+      ],
+    );
   }
 });

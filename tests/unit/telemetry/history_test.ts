@@ -55,9 +55,8 @@ Deno.test("Sampler turns totals into rates over the time between two calls", () 
   assert.equal(sample.heat.reduce((sum, count) => sum + count, 0), 20.5);
   assert.ok(sample.p50Us > 0 && sample.p99Us >= sample.p95Us && sample.p95Us >= sample.p50Us);
   const idle = sampler.take(4000);
-  assert.deepEqual([idle.commandsPerS, idle.p99Us, ...idle.heat], [
-    0,
-    0,
-    ...idle.heat.map(() => 0),
-  ]);
+  assert.deepEqual(
+    [idle.commandsPerS, idle.p99Us, ...idle.heat],
+    [0, 0, ...idle.heat.map(() => 0)],
+  );
 });

@@ -161,11 +161,14 @@ Deno.test("EffectReader reads what EffectWriter wrote, for every kind and length
 Deno.test("EffectReader reads any hash that EffectWriter wrote", () => {
   const moments = fc.oneof(fc.constant(0), fc.nat({ max: 2 ** 53 - 1 }));
   const fields = fc.array(
-    fc.record({
-      name: fc.string({ unit: "binary", maxLength: 300 }),
-      expiresAtMs: moments,
-      value: fc.uint8Array({ maxLength: 300 }),
-    }, { noNullPrototype: true }),
+    fc.record(
+      {
+        name: fc.string({ unit: "binary", maxLength: 300 }),
+        expiresAtMs: moments,
+        value: fc.uint8Array({ maxLength: 300 }),
+      },
+      { noNullPrototype: true },
+    ),
     { minLength: 1, maxLength: 40 },
   );
   const kinds = fc.constantFrom("putHash", "mergeFields", "setFields");

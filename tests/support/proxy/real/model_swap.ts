@@ -31,8 +31,8 @@ export async function assertSwapRetires(
   await swap();
   const first = await run(), { outputs } = await run({ "cache-control": "no-store" });
   assert.notDeepEqual(outputs, old);
-  assert.deepEqual([first, await run()], [{ hitCount: 0, outputs }, {
-    hitCount: REQUESTS,
-    outputs,
-  }]);
+  assert.deepEqual(
+    [first, await run()],
+    [{ hitCount: 0, outputs }, { hitCount: REQUESTS, outputs }],
+  );
 }

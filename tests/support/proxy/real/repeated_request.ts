@@ -11,11 +11,10 @@ export async function assertReplayed(
 ): Promise<string> {
   const first = await proxy.post(path, body, headers),
     second = await proxy.post(path, body, headers);
-  assert.deepEqual([first.status, first.isCut, second.cache, second.text], [
-    200,
-    false,
-    "hit",
-    first.text,
-  ], `${path} ${JSON.stringify(body)}: ${first.cache}, ${second.cache}: ${first.text}`);
+  assert.deepEqual(
+    [first.status, first.isCut, second.cache, second.text],
+    [200, false, "hit", first.text],
+    `${path} ${JSON.stringify(body)}: ${first.cache}, ${second.cache}: ${first.text}`,
+  );
   return first.text;
 }

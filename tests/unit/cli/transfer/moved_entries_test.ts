@@ -100,12 +100,11 @@ function fileOf(bytes: Uint8Array, pieceBytes = 10_007): FileSource {
   const fail = (error: unknown): never => {
     throw error;
   };
-  return new FileSource(read, { matches: null, database: null, replaces: false }, {
-    isChecked: false,
-    size: bytes.length,
-    fail,
-    close: () => {},
-  });
+  return new FileSource(
+    read,
+    { matches: null, database: null, replaces: false },
+    { isChecked: false, size: bytes.length, fail, close: () => {} },
+  );
 }
 
 async function bring(source: ImportSource, link: RetryingEndpoint): Promise<ImportTally> {
@@ -202,10 +201,10 @@ Deno.test("an import resumes with the next key after a lost connection or a LOAD
 
 Deno.test("a server that needs a password or speaks another protocol is reported immediately", async () => {
   for (
-    const [reply, expected] of [["-NOAUTH no\r\n", /rejected .*NOAUTH/], [
-      "HTTP/1.1\r\n",
-      /did not reply in the Redis protocol/,
-    ]]
+    const [reply, expected] of [
+      ["-NOAUTH no\r\n", /rejected .*NOAUTH/],
+      ["HTTP/1.1\r\n", /did not reply in the Redis protocol/],
+    ]
   ) {
     const socket = {
       write: (bytes: Uint8Array) => Promise.resolve(bytes.length),
@@ -320,10 +319,10 @@ Deno.test("an import from a server reads a template hash with HGETALL, and names
     read: (into: Uint8Array) => (into.set(replies[0]), Promise.resolve(replies.shift()!.length)),
     close: () => {},
   } as unknown as ClientSocket;
-  const source = liveOf({ name: "it", login: null, open: () => Promise.resolve(socket) }, {
-    database: 0,
-    skip: ["point-in-time"],
-  });
+  const source = liveOf(
+    { name: "it", login: null, open: () => Promise.resolve(socket) },
+    { database: 0, skip: ["point-in-time"] },
+  );
   source.sources[0].readsExpiryTimes = true;
   const to = new EnginePath(), { skipped } = await bring(source, linkTo(to));
   assert.match(skipped.lines().join(), /^ {2}1 skipped: .*a path hash of Valkey 9.2.*"path"$/);

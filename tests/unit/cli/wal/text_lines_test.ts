@@ -54,10 +54,11 @@ Deno.test("textLines() rejects a line that is too long or not UTF-8, with its nu
 Deno.test("textLines() handles every line ending, and a byte order mark", () => {
   for (const end of ["\n", "\r\n", "\r"]) {
     const lines = linesOf(`\ufeff${["one", "", "three"].join(end)}${end}`, 5);
-    assert.deepEqual(lines.map(({ text, number }) => [text, number]), [["one", 1], ["", 2], [
-      "three",
-      3,
-    ]]);
+    assert.deepEqual(lines.map(({ text, number }) => [text, number]), [
+      ["one", 1],
+      ["", 2],
+      ["three", 3],
+    ]);
   }
   assert.throws(() => linesOf(Uint8Array.of(0xff, 0xfe, 123, 0, 10, 0), 65_536), /as UTF-8/);
 });

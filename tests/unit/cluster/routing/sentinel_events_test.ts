@@ -10,13 +10,17 @@ const decoder = new TextDecoder();
 /** A worker whose group starts with the primary `a`. */
 function createWorker() {
   const cluster = { facts: null as GroupFacts | null }, inboxes = new Map<Session, string[]>();
-  const events = new SentinelEvents(cluster, { port: 1, tlsPort: 2 }, {
-    deliverTo(accepts, channel, data): void {
-      for (const [session, inbox] of inboxes) {
-        if (accepts(session)) inbox.push(`${decoder.decode(channel)} ${decoder.decode(data)}`);
-      }
+  const events = new SentinelEvents(
+    cluster,
+    { port: 1, tlsPort: 2 },
+    {
+      deliverTo(accepts, channel, data): void {
+        for (const [session, inbox] of inboxes) {
+          if (accepts(session)) inbox.push(`${decoder.decode(channel)} ${decoder.decode(data)}`);
+        }
+      },
     },
-  });
+  );
   function elect(node: string, nowMs: number): void {
     const address = `${node}:1`;
     const members = [

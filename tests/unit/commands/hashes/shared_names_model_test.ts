@@ -42,11 +42,10 @@ function randomCommands(seed: number): () => string[][] {
       fresh,
       fresh,
       () => [["DEL", key], ["HSET", key, ...pairs(shuffled(all, below).slice(below(3)))]],
-      () => [["DEL", key], [
-        "HSET",
-        key,
-        ...pairs([...all.slice(cut), ...some, ...all.slice(0, cut)]),
-      ]],
+      () => [
+        ["DEL", key],
+        ["HSET", key, ...pairs([...all.slice(cut), ...some, ...all.slice(0, cut)])],
+      ],
       () => [["HDEL", key, ...some], ["HSET", key, ...pairs([name(), ...some])]],
       () => [["DEL", key], ...all.slice(0, 12).map((each) => ["HSET", key, each, value()])],
       () => [
@@ -85,18 +84,17 @@ function randomCommands(seed: number): () => string[][] {
       () => [pick([["EXPIRE", key, "99"], ["PERSIST", key]])],
       () => [["SET", key, "s".repeat(below(120))], ["DEL", key]],
       () => [["MULTI"], ["HSET", key, ...pairs(some)], ["HDEL", key, name()], ["EXEC"]],
-      () => [["HGET", key, name()], ["HSTRLEN", key, name()], ["HEXISTS", key, name()], [
-        "HLEN",
-        key,
-      ]],
+      () => [
+        ["HGET", key, name()],
+        ["HSTRLEN", key, name()],
+        ["HEXISTS", key, name()],
+        ["HLEN", key],
+      ],
       () => [["HMGET", key, ...all, ...some], ["HPTTL", key, ...fields, ...some]],
-      () => [[pick(["HGETALL", "HKEYS", "HVALS", "DUMP"]), key], [
-        "HSCAN",
-        key,
-        "0",
-        "MATCH",
-        "*[1b]*",
-      ]],
+      () => [
+        [pick(["HGETALL", "HKEYS", "HVALS", "DUMP"]), key],
+        ["HSCAN", key, "0", "MATCH", "*[1b]*"],
+      ],
       () => [["SORT", "ids", "GET", `${table}:*->${name()}`], ["OBJECT", "ENCODING", key]],
     ])();
   };

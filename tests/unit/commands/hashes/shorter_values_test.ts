@@ -29,12 +29,12 @@ async function bytesAfter(
 
 Deno.test("a hash whose values were longer takes about as much as a new one", async () => {
   for (
-    const [keys, fields, before, after] of [[99, 1, 900, 4], [99, 6, 200, 4], [1, 600, 900, 4], [
-      1,
-      300,
-      768,
-      1536,
-    ]]
+    const [keys, fields, before, after] of [
+      [99, 1, 900, 4],
+      [99, 6, 200, 4],
+      [1, 600, 900, 4],
+      [1, 300, 768, 1536],
+    ]
   ) {
     const [fresh] = await bytesAfter(keys, fields, [after]);
     for (const bytes of await bytesAfter(keys, fields, [before, after])) {

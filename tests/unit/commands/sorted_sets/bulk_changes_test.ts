@@ -75,11 +75,11 @@ Deno.test("RESTORE keeps the first score of a repeated member", async () => {
 Deno.test("a bulk insertion that runs out of memory leaves no key", async () => {
   const pairs = ascendingPairs(3_000).flat();
   for (
-    const [add, count, size] of [["ZADD", "ZCARD", 3_000], ["HSET", "HLEN", 2_250], [
-      "SADD",
-      "SCARD",
-      5_250,
-    ]] as const
+    const [add, count, size] of [
+      ["ZADD", "ZCARD", 3_000],
+      ["HSET", "HLEN", 2_250],
+      ["SADD", "SCARD", 5_250],
+    ] as const
   ) {
     const full = new EnginePath(null, ["--maxmemory", "8mb", "--maxmemory-policy", "noeviction"]);
     const writer = new EngineClient(full.engine);

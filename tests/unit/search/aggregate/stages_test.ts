@@ -50,11 +50,13 @@ Deno.test("arrange() returns the first rows in a stable order, with missing valu
 });
 
 Deno.test("group() yields a row per group, and each reducer matches Redis", () => {
-  const rows: Row[] = [["a", 4, "x"], ["b", 1, "y"], ["a", 2, "x"], ["a", undefined, "z"], [
-    null,
-    9,
-    "q",
-  ]];
+  const rows: Row[] = [
+    ["a", 4, "x"],
+    ["b", 1, "y"],
+    ["a", 2, "x"],
+    ["a", undefined, "z"],
+    [null, 9, "q"],
+  ];
   const lookup = (name: string) => ({ index: Number(name), isNumeric: name === "1" });
   const reduce = (name: string, ...words: string[]): [Value, Value][] =>
     run(rows, group([0], [readReducer(name, words, lookup)])).rows as [Value, Value][];

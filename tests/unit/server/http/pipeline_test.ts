@@ -122,10 +122,10 @@ Deno.test("every route refuses too many values or parameters before it parses th
   const http = new HttpPath(), deep = "[".repeat(100) + "]".repeat(100);
   for (const path of ["/v1/mget", "/v1/mset", "/v1/delete", "/v1/command"]) {
     const response = await post(http, path, deep);
-    assert.deepEqual([response.status, (await response.json()).detail], [
-      400,
-      "nesting is deeper than 64 levels",
-    ]);
+    assert.deepEqual(
+      [response.status, (await response.json()).detail],
+      [400, "nesting is deeper than 64 levels"],
+    );
   }
   assert.equal((await post(http, "/put", `{"key":"a","value":"1","x":${deep}}`)).status, 400);
   assert.equal((await http.request(`/v1/keys/a?${"&".repeat(63)}`)).status, 404);

@@ -393,12 +393,11 @@ Deno.test("/v1/mget, mset and delete accept text and base64", async () => {
     assert.deepEqual(await problemOf(answer), [400, "bad-request"], JSON.stringify(body));
   }
   for (
-    const entry of [{ key: "a" }, { key: "a", value: "1", ttl: 0 }, {
-      key: "a",
-      value: "1",
-      ttl: 1,
-      pttl: 1,
-    }]
+    const entry of [
+      { key: "a" },
+      { key: "a", value: "1", ttl: 0 },
+      { key: "a", value: "1", ttl: 1, pttl: 1 },
+    ]
   ) {
     const answer = await http.post("/v1/mset", { entries: [entry] });
     assert.deepEqual(await problemOf(answer), [400, "bad-request"], JSON.stringify(entry));

@@ -103,11 +103,10 @@ Deno.test("Downloads releases a source once, whether it is finished, cancelled o
     for (;;) if ((await reader.read()).done) return;
   }, /not read/);
   downloads.sweep(0);
-  assert.deepEqual([read.source.releases, left.source.releases, stalled.source.releases], [
-    1,
-    1,
-    1,
-  ]);
+  assert.deepEqual(
+    [read.source.releases, left.source.releases, stalled.source.releases],
+    [1, 1, 1],
+  );
   const bytes = new TestSource(2500);
   assert.equal(sourceBytes(bytes).length, 2500);
   assert.equal(bytes.releases, 1);
@@ -221,8 +220,10 @@ Deno.test("a list of commands with a blocked one waits for the WAL position of i
     gate.tell(true);
     await new Promise((r) => setTimeout(r, 1));
   }
-  assert.deepEqual(await (await coming).json(), [{ result: null }, { result: "OK" }, {
-    result: "1",
-  }]);
+  assert.deepEqual(await (await coming).json(), [
+    { result: null },
+    { result: "OK" },
+    { result: "1" },
+  ]);
   assert.ok(gate.waits >= 2 && gate.begins === gate.waits, `${gate.begins} ${gate.waits}`);
 });

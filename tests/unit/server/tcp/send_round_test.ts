@@ -146,9 +146,8 @@ Deno.test("a client that disconnects before its round ends is sent nothing, and 
   assert.ok(queue.isWriting && !queue.isIdle);
   queue.close();
   await settle();
-  assert.deepEqual({ sent, isWriting: queue.isWriting, given }, {
-    sent: 0,
-    isWriting: false,
-    given: 2,
-  });
+  assert.deepEqual(
+    { sent, isWriting: queue.isWriting, given },
+    { sent: 0, isWriting: false, given: 2 },
+  );
 });

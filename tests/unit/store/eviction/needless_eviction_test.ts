@@ -94,10 +94,11 @@ Deno.test("a write whose time slice ends before flushed keys are freed waits, an
 
 Deno.test("eviction stops once another thread has flushed enough keys", () => {
   for (
-    const [policy, count] of [["allkeys-lru", 200], ["volatile-lru", 200], [
-      "volatile-lru",
-      100,
-    ]] as const
+    const [policy, count] of [
+      ["allkeys-lru", 200],
+      ["volatile-lru", 200],
+      ["volatile-lru", 100],
+    ] as const
   ) {
     const cache = new FullStore(policy);
     const { store, evictor } = cache;

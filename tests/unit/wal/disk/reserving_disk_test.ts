@@ -126,10 +126,10 @@ const TOLD = (disk: FullDisk) => ({ freeBytes: disk.freeBytes, totalBytes: disk.
 const TOLD_MORE = () => ({ freeBytes: 100_000 * MIB, totalBytes: 200_000 * MIB });
 
 for (
-  const [text, space] of [["reports its free space", TOLD], [
-    "reports too much free space",
-    TOLD_MORE,
-  ]] as const
+  const [text, space] of [
+    ["reports its free space", TOLD],
+    ["reports too much free space", TOLD_MORE],
+  ] as const
 ) {
   Deno.test(`a WAL of overwrites never fills a disk that ${text}`, () => {
     for (const dataMib of [1, 4, 16, 26]) {

@@ -114,11 +114,10 @@ for (const [problem, names, change, isNewer] of CASES) {
       );
       assert.equal(refusal.isNewer, isNewer);
       const found = scan(disk, name);
-      assert.deepEqual([found.end, found.problem, found.isNewer], [
-        "broken",
-        problem,
-        isNewer ?? false,
-      ]);
+      assert.deepEqual(
+        [found.end, found.problem, found.isNewer],
+        ["broken", problem, isNewer ?? false],
+      );
     }
   });
 }
@@ -273,11 +272,10 @@ Deno.test("a thread that skips another's frames notices a truncated or foreign o
       parallel,
     );
     parallel.claimTurn();
-    assert.deepEqual([share.step(), parallel.hasError, share.declaredRecords()], [
-      false,
-      records < 0,
-      records,
-    ]);
+    assert.deepEqual(
+      [share.step(), parallel.hasError, share.declaredRecords()],
+      [false, records < 0, records],
+    );
   }
 });
 
