@@ -157,7 +157,7 @@ export function createParts(
     clock,
     retention: new Retention(config),
     records: new CheckRecords(store),
-    gates: new Float64Array(shared.gates),
+    scopeWords: new Float64Array(shared.gates),
     renewals: new Renewals(store, sweep, clock),
     countedEntries: new SharedSet(shared.counted),
     audits: new AuditSchedule(

@@ -9,16 +9,17 @@ import { AnswerInspection } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { isComparable } from "../revalidation/answer_match.ts";
 import { checkInBackground } from "../revalidation/background_check.ts";
-import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
+import { UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
 import { type Checks, latestDateMs } from "../revalidation/checks.ts";
 import { inputSize } from "../revalidation/input_size.ts";
 import type { Reading, Sample, SampleRole } from "../revalidation/sample.ts";
 import { SampleCalls, type SampleInputs } from "../revalidation/sample_calls.ts";
+import type { ScopeState } from "../revalidation/scope_state.ts";
 import {
   checksOf,
   freshSinceMs,
-  gateOf,
   parametersOf,
+  scopeStateOf,
   unauditedSinceMs,
 } from "../revalidation/subjects.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
@@ -49,11 +50,11 @@ export function reviewAnswer(
   const { storedAtMs, modelMs } = entry.description;
   const sinceMs = freshSinceMs(parts, request);
   if (request.revalidateMs === 0 && storedAtMs >= sinceMs) return "hit";
-  const gate = gateOf(parts, request);
-  const isYoung = storedAtMs >= sinceMs + gate.leadMs(modelMs) &&
+  const scope = scopeStateOf(parts, request);
+  const isYoung = storedAtMs >= sinceMs + scope.leadMs(modelMs) &&
     storedAtMs <= latestDateMs(parts, request);
-  if (isYoung && !gate.wantsRepeat) return served(request, gate, false);
-  const review = new EntryReview(parts, request, key, entry, gate);
+  if (isYoung && !scope.secondCalls.wantsRepeat) return served(request, scope, false);
+  const review = new EntryReview(parts, request, key, entry, scope);
   if (isYoung) return review.repeat();
   return review.checks.holds([storedAtMs]) ? review.serve() : review.choose();
 }
@@ -67,13 +68,13 @@ class EntryReview {
     readonly request: CacheableRequest,
     readonly key: string,
     readonly entry: Answer,
-    readonly gate: CheckGate,
+    readonly scope: ScopeState,
   ) {
     this.#parameters = parametersOf(parts, request);
     this.checks = checksOf(
       parts,
       request,
-      gate,
+      scope,
       this.#parameters,
       namedBy(entry),
       entry.description.modelMs,
@@ -141,7 +142,7 @@ class EntryReview {
 
   #served(hasCall: boolean): Review {
     this.parts.renewals.noteUse(this.checks, this.key, this.entry.description.storedAtMs);
-    return served(this.request, this.gate, hasCall);
+    return served(this.request, this.scope, hasCall);
   }
 
   get #size(): number {
@@ -171,8 +172,8 @@ export async function confirmAnswer(
     cancelCheck(parts, call);
     return false;
   }
-  const gate = gateOf(parts, request);
-  const checks = checksOf(parts, request, gate, parameters, namedBy(old), 0, sentAtMs);
+  const scope = scopeStateOf(parts, request);
+  const checks = checksOf(parts, request, scope, parameters, namedBy(old), 0, sentAtMs);
   const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
   const isWanted = (): boolean => parts.sweep.nowMs() < endsAtMs;
   const inputs = wholeInput(parts, call, requestBody);
@@ -193,17 +194,17 @@ export async function confirmAnswer(
 /** Ends the check of a request that makes no call of its own, or whose client has left. */
 export function cancelCheck(parts: ProxyParts, call: CallRequest): void {
   const worth = call.checked?.worth ?? null;
-  if (worth !== null) gateOf(parts, call).cancel(worth);
+  if (worth !== null) scopeStateOf(parts, call).gate.cancel(worth);
 }
 
 /** Ends the check of a call whose answer cannot be compared. */
 export function failCheck(parts: ProxyParts, call: CallRequest): void {
-  if (call.checked !== null && call.checked.worth !== null) gateOf(parts, call).fail();
+  if (call.checked !== null && call.checked.worth !== null) scopeStateOf(parts, call).gate.fail();
 }
 
-function served({ directives }: CacheableRequest, gate: CheckGate, hasCall: boolean): Review {
-  if (!directives.onlyIfCached) gate.noteHit(1, hasCall);
-  return hasCall || gate.takeUncountedCall() ? "spent" : "hit";
+function served({ directives }: CacheableRequest, scope: ScopeState, hasCall: boolean): Review {
+  if (!directives.onlyIfCached) scope.noteHit(1, hasCall);
+  return hasCall || scope.secondCalls.takeUncounted() ? "spent" : "hit";
 }
 
 function readingOf(entry: Answer): Reading {

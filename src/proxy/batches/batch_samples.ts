@@ -12,17 +12,18 @@ import type { Header } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { AUDIT_WAIT_MS_MAX, checkInBackground, isWrong } from "../revalidation/background_check.ts";
 import type { StoredEntry } from "../revalidation/check_coverage.ts";
-import { type CheckGate, UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
+import { UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
 import { type Checks, latestDateMs } from "../revalidation/checks.ts";
 import { inputSize } from "../revalidation/input_size.ts";
 import { isQuotaLow } from "../revalidation/rate_limits.ts";
 import { needsGate, passes, type Sample, type SampleRole } from "../revalidation/sample.ts";
 import { SampleCalls } from "../revalidation/sample_calls.ts";
+import type { ScopeState } from "../revalidation/scope_state.ts";
 import {
   checksOf,
   freshSinceMs,
-  gateOf,
   parametersOf,
+  scopeStateOf,
   unauditedSinceMs,
 } from "../revalidation/subjects.ts";
 import { usableVectors } from "../revalidation/vector_match.ts";
@@ -49,7 +50,7 @@ export class BatchSamples {
   isOnlyCheck: boolean = false;
   /** The cached inputs that the batch's call takes along. They cause no call by themselves. */
   along: readonly Slot[] = [];
-  readonly gate: CheckGate;
+  readonly scope: ScopeState;
   #named: string = "";
   /** The samples that await the answer of the batch's own call. */
   readonly #pending = new Map<Slot, Sample>();
@@ -80,7 +81,7 @@ export class BatchSamples {
     readonly slots: readonly Slot[],
     readonly outcome: BatchOutcome,
   ) {
-    this.gate = gateOf(parts, request);
+    this.scope = scopeStateOf(parts, request);
     this.#freshSinceMs = freshSinceMs(parts, request);
     this.#unauditedSinceMs = unauditedSinceMs(parts, request);
     this.#waitsUntilMs = parts.sweep.nowMs() + AUDIT_WAIT_MS_MAX;
@@ -110,14 +111,16 @@ export class BatchSamples {
       for (const slot of computed) discarded.push(slot);
       marks.follow(version);
     }
-    const freshSinceMs = this.#freshSinceMs + this.gate.leadMs(this.#modelMs);
+    const freshSinceMs = this.#freshSinceMs + this.scope.leadMs(this.#modelMs);
     // A doubt about rows sets no mark.
     const sinceMs = this.#isUnconfirmed && !embeds(api)
       ? Infinity
       : Math.max(freshSinceMs, version.markedAtMs + 1);
     const latestMs = latestDateMs(this.parts, this.request);
     const first = slots.find((slot) => isOutside(slot, sinceMs, latestMs));
-    if (first === undefined) return this.gate.wantsRepeat ? this.#chooseRepeat() : discarded;
+    if (first === undefined) {
+      return this.scope.secondCalls.wantsRepeat ? this.#chooseRepeat() : discarded;
+    }
     const timesMs: number[] = [];
     for (const slot of slots) {
       if (isOutside(slot, sinceMs, latestMs) && timeOf(slot) !== timesMs.at(-1)) {
@@ -250,7 +253,7 @@ export class BatchSamples {
 
   /** Ends the check whose call has failed. */
   noteFailure(): void {
-    if (this.#heldWorth !== null) this.gate.fail();
+    if (this.#heldWorth !== null) this.scope.gate.fail();
     this.#heldWorth = null;
   }
 
@@ -262,7 +265,7 @@ export class BatchSamples {
 
   /** Ends a check that has not taken place. Call it when the batch has ended, in any way. */
   finish(): void {
-    if (this.#heldWorth !== null) this.gate.cancel(this.#heldWorth);
+    if (this.#heldWorth !== null) this.scope.gate.cancel(this.#heldWorth);
     this.#heldWorth = null;
   }
 
@@ -277,7 +280,7 @@ export class BatchSamples {
       if (checks !== null) renewals.noteUse(checks, slot.storedKey, timeOf(slot));
     }
     if (count === 0 || this.request.directives.onlyIfCached) return;
-    this.gate.noteHit(count, outcome.hasCalled || outcome.audited.size > 0);
+    this.scope.noteHit(count, outcome.hasCalled || outcome.audited.size > 0);
   }
 
   async #chooseOld(sinceMs: number, discarded: Set<Slot>): Promise<Slot[]> {
@@ -392,7 +395,7 @@ export class BatchSamples {
       this.checks = checksOf(
         this.parts,
         this.request,
-        this.gate,
+        this.scope,
         this.#parametersOf(),
         this.#named,
         this.#modelMs,

@@ -69,7 +69,7 @@ export class AnswerChecks extends Checks {
 
   protected async judge(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
     const { samples, departure, awaited } = comparison;
-    const { gate, request: { revalidateMs } } = this;
+    const { scope: { gate, budget, secondCalls }, request: { revalidateMs } } = this;
     const mismatches = await this.parts.pacer.run(this.#findMismatches(comparison));
     const { known } = this.warranty;
     const verdicts: Verdict[] = samples.map(() => "same");
@@ -83,13 +83,13 @@ export class AnswerChecks extends Checks {
       const isExplained = votesOf(known) === 0 &&
         hasRecentNoise(known, revalidateMs, this.parts.clock.nowMs());
       // The request's other entries may need a call of their own.
-      if (awaited === "forOthers") gate.noteSecondCall();
+      if (awaited === "forOthers") secondCalls.pay();
       const maySendAgain = !this.#isOwnRequestOnly;
       // Until its noise is known, each batch that takes a row along would need a second call.
       const isOnCredit = samples[0].role === "audit" && awaited !== "byNobody" ||
-        mayBorrow(known, gate.runLength, samples.length);
-      if (maySendAgain && gate.beginMeasuring(isOnCredit)) {
-        if (samples[0].role === "check") gate.pay(SECOND_CALL_PRICE);
+        mayBorrow(known, secondCalls.runLength, samples.length);
+      if (maySendAgain && secondCalls.begin(isOnCredit)) {
+        if (samples[0].role === "check") budget.pay(SECOND_CALL_PRICE);
         if (awaited === "forItself") onDelay();
         // The requests that wait for this check would wait for a second call too.
         if (awaited !== "byNobody" && samples.some(needsGate)) gate.fail();
@@ -97,7 +97,7 @@ export class AnswerChecks extends Checks {
         hasVaried = await this.#measure(comparison, mismatches, verdicts);
       } else if (!isExplained) {
         for (const { at } of mismatches) verdicts[at] = "unknown";
-        gate.wantsRepeat = !maySendAgain;
+        secondCalls.wantsRepeat = !maySendAgain;
       }
     }
     const findings = samples.map((sample, i) => ({ ...sample, verdict: verdicts[i] }));
@@ -129,7 +129,7 @@ export class AnswerChecks extends Checks {
     if (checks === "none" || plan.due.length + plan.doubted.length === 0) return roles;
     const isWhole = this.#isOwnRequestOnly || plan.call !== "background" &&
         (entries.length <= MATCHES_PER_WARRANTY || plan.doubted.length > 0 ||
-          this.gate.isContested);
+          this.scope.gate.isContested);
     const count = this.warranty.isValid ? 0 : MATCHES_PER_WARRANTY - roles.size;
     const others = plan.due.filter((entry) => !roles.has(entry));
     const { random } = this.parts.audits;
@@ -176,7 +176,7 @@ export class AnswerChecks extends Checks {
 
   /** Counts the samples of a check that has matched. Returns whether they complete a warranty. */
   async #countMatches(samples: readonly Sample[]): Promise<boolean> {
-    const { warranty, gate, parts: { countedEntries }, request: { api } } = this;
+    const { warranty, scope: { gate }, parts: { countedEntries }, request: { api } } = this;
     const due = samples.filter((it) => it.role === "check" && !warranty.vouchesFor(it));
     if (isUnbroken(warranty, due, gate)) return true;
     if (due.length === 0) return false;
@@ -215,7 +215,7 @@ export class AnswerChecks extends Checks {
     // Another batch shows the noise of a model whose results depend on their companions.
     const chosen = mismatches.filter((_, i) => i % 2 === 0).slice(0, MEASURED_ROWS_MAX);
     const seconds = await calls.ask(chosen.map(({ at }) => samples[at].index));
-    this.gate.endMeasuring();
+    this.scope.secondCalls.end();
     let hasVaried = false;
     for (const [i, { at, old, fresh }] of seconds === null ? [] : chosen.entries()) {
       // Another model's answer says nothing about this one's noise.

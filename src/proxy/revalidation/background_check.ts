@@ -42,7 +42,7 @@ export async function checkInBackground(
     return null;
   }).then((findings) => {
     // A check that gets an answer ends with its comparison.
-    if (findings === null && samples.some(needsGate)) checks.gate.fail();
+    if (findings === null && samples.some(needsGate)) checks.scope.gate.fail();
     return findings;
   }).finally(() => {
     audits.runningCount--;

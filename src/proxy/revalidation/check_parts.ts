@@ -19,8 +19,8 @@ export interface CheckParts extends VersionParts {
   readonly retention: Retention;
   readonly renewals: Renewals;
   readonly records: CheckRecords;
-  /** The words of check_gate.ts. */
-  readonly gates: Float64Array;
+  /** The words of scope_state.ts. */
+  readonly scopeWords: Float64Array;
   /** The entries whose matches have been counted towards a warranty. */
   readonly countedEntries: SharedSet;
   readonly audits: AuditSchedule;

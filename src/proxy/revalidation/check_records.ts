@@ -2,7 +2,6 @@
 // under a warranty needs no further read.
 import { HEAP } from "../store/cache_entry.ts";
 import type { EntryStore, ReadResult } from "../store/entry_store.ts";
-import type { CheckGate } from "./check_gate.ts";
 import {
   type CheckRecord,
   decodeRecord,
@@ -10,6 +9,7 @@ import {
   encodeRecord,
   RECORD_BYTES_MAX,
 } from "./check_record.ts";
+import type { ScopeState } from "./scope_state.ts";
 
 /** Each takes up to 3 KB. */
 const COPIES_MAX = 4096;
@@ -18,7 +18,7 @@ const WRITE_ATTEMPTS_MAX = 4;
 
 interface Copy {
   readonly record: CheckRecord;
-  /** The gate's `recordVersion`, or null if the store lacks the record's latest change. */
+  /** The scope's `recordVersion`, or null if the store lacks the record's latest change. */
   readonly version: number | null;
 }
 
@@ -31,20 +31,20 @@ export class CheckRecords {
   }
 
   /** Returns the worker's copy, unless another worker has written a record of the scope since. */
-  copyOf(key: string, gate: CheckGate): CheckRecord | null {
+  copyOf(key: string, scope: ScopeState): CheckRecord | null {
     const copy = this.#copies.get(key);
     const isCurrent = copy !== undefined &&
-      (copy.version ?? gate.recordVersion) === gate.recordVersion;
+      (copy.version ?? scope.recordVersion) === scope.recordVersion;
     return isCurrent ? copy.record : null;
   }
 
   /** `readFormer` supplies a record that the store lacks. While the store fails, the copy stands in. */
   async read(
     key: string,
-    gate: CheckGate,
+    scope: ScopeState,
     readFormer: () => Promise<CheckRecord> | CheckRecord,
   ): Promise<CheckRecord> {
-    const version = gate.recordVersion;
+    const version = scope.recordVersion;
     const before = this.#copies.get(key);
     if (before?.version === null) return before.record;
     const value = await this.#read(key, RECORD_BYTES_MAX, true);
@@ -75,7 +75,7 @@ export class CheckRecords {
    */
   async write<Changed extends CheckRecord>(
     key: string,
-    gate: CheckGate,
+    scope: ScopeState,
     { own, ttlMs }: { own: Changed; ttlMs: number },
     change: (stored: CheckRecord | null) => Changed,
   ): Promise<Changed | null> {
@@ -87,8 +87,8 @@ export class CheckRecords {
       const record = change(await this.readStored(key));
       const encode = (): Uint8Array<ArrayBuffer> => encodeRecord(record, HEAP);
       if (await store.write([lease], { ttlMs, encode }) === 0) continue;
-      gate.noteWrite();
-      this.#keep(key, { record, version: gate.recordVersion });
+      scope.noteWrite();
+      this.#keep(key, { record, version: scope.recordVersion });
       return record;
     }
     return null;

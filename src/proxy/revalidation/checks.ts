@@ -8,18 +8,12 @@ import { HOLD_MS } from "../resources/proxy_limits.ts";
 import { checksumOf } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
 import { lapsedBefore, type StoredEntry } from "./check_coverage.ts";
-import { type CheckGate, MATCHES_PER_WARRANTY } from "./check_gate.ts";
+import { MATCHES_PER_WARRANTY } from "./check_gate.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import { type CheckRecord, EMPTY_RECORD, NO_NOISE } from "./check_record.ts";
 import { Warranty, type WarrantyTerms } from "./warranty.ts";
 import { SKEW_MS_MAX } from "./warranty_clock.ts";
-import {
-  type Circumstances,
-  type GateState,
-  type Plan,
-  planChecks,
-  type WarrantyState,
-} from "./warranty_rule.ts";
+import { type Circumstances, type Plan, planChecks, type WarrantyState } from "./warranty_rule.ts";
 import {
   type Departure,
   type Finding,
@@ -31,6 +25,7 @@ import {
 } from "./sample.ts";
 import type { SampleCalls } from "./sample_calls.ts";
 import { chooseSamples, type Roles, type Sampling } from "./sample_choice.ts";
+import type { GateState, ScopeState } from "./scope_state.ts";
 import { stateOf } from "./vector_rule.ts";
 
 /** The gate of a request with `only-if-cached`. */
@@ -88,7 +83,7 @@ export abstract class Checks {
   constructor(
     readonly parts: CheckParts,
     readonly request: CheckedRequest,
-    readonly gate: CheckGate,
+    readonly scope: ScopeState,
     readonly parameters: string,
     readonly named: string,
     readonly modelMs: number,
@@ -97,12 +92,12 @@ export abstract class Checks {
     this.#terms = {
       nowMs: startedAtMs,
       periodMs: request.revalidateMs,
-      leadMs: gate.leadMs(modelMs),
-      resumedAtMs: gate.resumedAtMs,
+      leadMs: scope.leadMs(modelMs),
+      resumedAtMs: scope.resumedAtMs,
       hasVectors: embeds(request.api),
     };
     this.key = recordKeyOf(parameters, named);
-    this.#record = parts.records.copyOf(this.key, gate);
+    this.#record = parts.records.copyOf(this.key, scope);
   }
 
   get warranty(): Warranty {
@@ -131,7 +126,7 @@ export abstract class Checks {
     entries: readonly Entry[],
     limits: ChoiceLimits,
   ): Promise<Choice<Entry>> {
-    const { gate, modelMs } = this;
+    const { scope: { gate, budget }, modelMs } = this;
     // Another node may have renewed the warranty.
     if (this.#record === null || !this.#hasRead && this.#plan(entries, limits).call !== "none") {
       await this.read();
@@ -159,7 +154,7 @@ export abstract class Checks {
       : null;
     if (worth !== null) gate.begin(worth, modelMs);
     const roles = await this.sample(plan, entries, maySample ? "fewest" : "none");
-    if (state === "rationed") gate.pay(roles.size);
+    if (state === "rationed") budget.pay(roles.size);
     return { state, call, roles, worth, isOnlyCheck };
   }
 
@@ -181,16 +176,16 @@ export abstract class Checks {
   /** Returns whether to compare these young entries, to learn whether their model repeats itself. */
   async takeRepeat(entries: readonly StoredEntry[]): Promise<boolean> {
     const { doubtedAtMs } = (await this.read()).warranty.known;
-    const { gate } = this;
-    if (!gate.wantsRepeat || entries.some(({ storedAtMs }) => storedAtMs <= doubtedAtMs)) {
+    const { secondCalls } = this.scope;
+    if (!secondCalls.wantsRepeat || entries.some(({ storedAtMs }) => storedAtMs <= doubtedAtMs)) {
       return false;
     }
-    gate.wantsRepeat = false;
+    secondCalls.wantsRepeat = false;
     return doubtedAtMs > 0;
   }
 
   async read(): Promise<this> {
-    this.#record = await this.parts.records.read(this.key, this.gate, () => this.readFormer());
+    this.#record = await this.parts.records.read(this.key, this.scope, () => this.readFormer());
     this.#hasRead = true;
     return this;
   }
@@ -228,8 +223,8 @@ export abstract class Checks {
 
   /** Whether an audit takes place that has drawn an entry of this time. Vectors may stay for a year. */
   allowsAudit(storedAtMs: number): boolean {
-    const { gate, warranty } = this;
-    return storedAtMs < warranty.dayOldBeforeMs || gate.takeAudit();
+    const { scope, warranty } = this;
+    return storedAtMs < warranty.dayOldBeforeMs || scope.budget.takeAudit();
   }
 
   /** Whether a batch that calls the model anyway takes cached inputs along. */
@@ -292,7 +287,7 @@ export abstract class Checks {
   protected async apply(rule: (warranty: Warranty) => Knowledge): Promise<void> {
     const { records, retention, sweep } = this.parts;
     const { api, model, revalidateMs } = this.request;
-    this.#record = records.copyOf(this.key, this.gate) ?? this.#record;
+    this.#record = records.copyOf(this.key, this.scope) ?? this.#record;
     const { warranty } = this;
     const before = warranty.known;
     const own = rule(warranty);
@@ -302,7 +297,7 @@ export abstract class Checks {
     await this.saveMarks({ ...own, clearedUntilMs: before.clearedUntilMs });
     // The coverage must last for as long as the entries that are used under it.
     const ttlMs = revalidateMs + retention.ttlMs(api, model);
-    const writing = records.write(this.key, this.gate, { own, ttlMs }, (stored) => {
+    const writing = records.write(this.key, this.scope, { own, ttlMs }, (stored) => {
       const { marks } = this;
       // A later mark cancels the findings.
       if (marks.markedAtMs !== own.markedAtMs) return this.knowledgeOf(marks, stored ?? own);
@@ -314,7 +309,8 @@ export abstract class Checks {
   async #compare(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
     const { samples, answers, departure } = comparison;
     const isCheck = samples.some(needsGate);
-    if (isCheck) this.gate.noteDuration(this.parts.clock.nowMs() - departure.atMs);
+    const { gate, secondCalls } = this.scope;
+    if (isCheck) gate.checkMs = this.parts.clock.nowMs() - departure.atMs;
     const isRenamed = samples.every(({ role, old: { named } }, i) =>
       role !== "width" && named !== "" && named !== answers[i].named
     );
@@ -324,14 +320,15 @@ export abstract class Checks {
     else findings = await this.judge(comparison, onDelay);
     if (!isCheck) return findings;
     const hasGranted = this.isGranted && samples.some(({ role }) => role === "check");
-    if (findings.every(passes)) this.gate.pass(this.named, samples.length, hasGranted);
-    else this.gate.contest(samples.length);
+    if (findings.every(passes)) gate.pass(this.named, hasGranted);
+    else gate.contest();
+    secondCalls.noteCheck(samples.length);
     return findings;
   }
 
   /** Waits until the running checks have granted a warranty, or are no longer expected to. */
   async #wait(client: Presence): Promise<void> {
-    const { gate } = this;
+    const { gate } = this.scope;
     const { countId } = gate;
     while (gate.countId === countId && gate.isAwaited(this.modelMs)) {
       await this.parts.sweep.sleep(0);
@@ -347,7 +344,7 @@ export abstract class Checks {
       latestMs: this.#latestMs,
       toleratesDoubt: this.toleratesDoubt,
       isNameConfirmed: this.isNameConfirmed,
-      gate: onlyIfCached ? NO_CALLS : this.gate,
+      gate: onlyIfCached ? NO_CALLS : this.scope.gateState,
     });
   }
 

@@ -5,9 +5,9 @@ import { spanAt } from "../apis/request_kind.ts";
 import { prefixOf } from "../keys/cache_key.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { AnswerChecks } from "./answer_checks.ts";
-import { CheckGate } from "./check_gate.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import type { Checks } from "./checks.ts";
+import { ScopeState } from "./scope_state.ts";
 import { VectorChecks } from "./vector_checks.ts";
 
 const REMEMBERED_MAX = 256;
@@ -32,11 +32,11 @@ export function unauditedSinceMs(
   return revalidateMs === 0 || directives.onlyIfCached ? 0 : clock.nowMs() - revalidateMs;
 }
 
-export function gateOf(
-  { gates, clock }: CheckParts,
+export function scopeStateOf(
+  { scopeWords, clock }: CheckParts,
   { version, revalidateMs }: Omit<CheckedRequest, "api">,
-): CheckGate {
-  return new CheckGate(gates, version.scope, revalidateMs, clock);
+): ScopeState {
+  return new ScopeState(scopeWords, version.scope, revalidateMs, clock);
 }
 
 /**
@@ -64,12 +64,12 @@ export function parametersOf(
 export function checksOf(
   parts: CheckParts,
   request: CheckedRequest,
-  gate: CheckGate,
+  scope: ScopeState,
   parameters: string,
   named: string,
   modelMs: number,
   startedAtMs: number = parts.clock.nowMs(),
 ): Checks {
   const Kind = embeds(request.api) ? VectorChecks : AnswerChecks;
-  return new Kind(parts, request, gate, parameters, named, modelMs, startedAtMs);
+  return new Kind(parts, request, scope, parameters, named, modelMs, startedAtMs);
 }

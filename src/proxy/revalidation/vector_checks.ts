@@ -93,7 +93,7 @@ export class VectorChecks extends Checks {
   }
 
   protected override get isNameConfirmed(): boolean {
-    return this.gate.hasPassed(this.named);
+    return this.scope.gate.hasPassed(this.named);
   }
 
   /** Up to 0.10.0, one record served for all the names in a subject's answers. */

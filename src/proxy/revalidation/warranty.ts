@@ -7,8 +7,8 @@
 // An entry's first period counts like a warranty that was granted when it was stored.
 import { VECTOR_REVALIDATE_MS } from "../../config/proxy_settings.ts";
 import { covers, type StoredEntry } from "./check_coverage.ts";
-import { graceMsOf } from "./check_gate.ts";
 import type { Knowledge } from "./sample.ts";
+import { graceMsOf } from "./warranty_clock.ts";
 
 export interface WarrantyTerms {
   /**

@@ -16,7 +16,7 @@
 // A scope has one check in the background at a time. If the request needs a call anyway, its check
 // shares that call. Otherwise it may wait for the checks of others; see check_gate.ts.
 import type { StoredEntry } from "./check_coverage.ts";
-import type { CheckGate } from "./check_gate.ts";
+import type { GateState } from "./scope_state.ts";
 import type { Warranty } from "./warranty.ts";
 import { stateOf } from "./vector_rule.ts";
 
@@ -53,11 +53,6 @@ export interface Circumstances {
   readonly isNameConfirmed: boolean;
   readonly gate: GateState;
 }
-
-export type GateState = Pick<
-  CheckGate,
-  "isSteady" | "isBusy" | "isCounting" | "hasFreeChecks" | "isPaid"
->;
 
 export function planChecks<Entry extends StoredEntry>(
   warranty: Warranty,

@@ -1,8 +1,8 @@
 // The states of a warranty, on a clock that the test sets.
 import assert from "node:assert/strict";
 import { NO_COVERAGE, withMatch } from "../../../src/proxy/revalidation/check_coverage.ts";
-import { CheckGate, MATCHES_PER_WARRANTY } from "../../../src/proxy/revalidation/check_gate.ts";
 import { EMPTY_RECORD } from "../../../src/proxy/revalidation/check_record.ts";
+import { ScopeState } from "../../../src/proxy/revalidation/scope_state.ts";
 import { Warranty } from "../../../src/proxy/revalidation/warranty.ts";
 import { planChecks } from "../../../src/proxy/revalidation/warranty_rule.ts";
 
@@ -26,14 +26,14 @@ interface Situation {
 function planOf(situation: Situation): string {
   const { atS, hitAtS, entry = COVERED, modelMs = 0, passedCount = 0 } = situation;
   const words = new Float64Array(1024);
-  const gateAt = (seconds: number): CheckGate =>
-    new CheckGate(words, { id: "", words: [1, 1] }, PERIOD_MS, {
+  const scopeAt = (seconds: number): ScopeState =>
+    new ScopeState(words, { id: "", words: [1, 1] }, PERIOD_MS, {
       nowMs: () => GRANTED_AT_MS + 1000 * seconds,
     });
-  for (let i = 0; i < passedCount; i++) gateAt(0).pass("m", MATCHES_PER_WARRANTY, true);
-  gateAt(0).noteHit(100, false);
-  gateAt(hitAtS).noteHit(1, false);
-  const gate = gateAt(atS);
+  for (let i = 0; i < passedCount; i++) scopeAt(0).gate.pass("m", true);
+  scopeAt(0).noteHit(100, false);
+  scopeAt(hitAtS).noteHit(1, false);
+  const scope = scopeAt(atS);
   const warranty = new Warranty({
     ...EMPTY_RECORD,
     doubtedAtMs: situation.isDoubted ? GRANTED_AT_MS : 0,
@@ -43,8 +43,8 @@ function planOf(situation: Situation): string {
   }, {
     nowMs: GRANTED_AT_MS + 1000 * atS,
     periodMs: PERIOD_MS,
-    leadMs: gate.leadMs(modelMs),
-    resumedAtMs: gate.resumedAtMs,
+    leadMs: scope.leadMs(modelMs),
+    resumedAtMs: scope.resumedAtMs,
     hasVectors: false,
   });
   const { state, call } = planChecks(warranty, [entry], {
@@ -52,7 +52,7 @@ function planOf(situation: Situation): string {
     latestMs: Infinity,
     toleratesDoubt: situation.toleratesDoubt ?? false,
     isNameConfirmed: false,
-    gate,
+    gate: scope.gateState,
   });
   return `${state} ${call}`;
 }
