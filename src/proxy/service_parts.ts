@@ -26,6 +26,7 @@ import { SYSTEM_WARRANTY_CLOCK } from "./revalidation/warranty_clock.ts";
 import { RecentWidths } from "./revalidation/recent_widths.ts";
 import { Renewals } from "./revalidation/renewals.ts";
 import { Retention } from "./revalidation/retention.ts";
+import { TextOpenings } from "./revalidation/text_openings.ts";
 import { StoreClient } from "./store/store_client.ts";
 import { UpstreamClient } from "./upstream/upstream_client.ts";
 import { ModelVersions } from "./versions/model_versions.ts";
@@ -160,6 +161,7 @@ export function createParts(
     scopeWords: new Float64Array(shared.gates),
     renewals: new Renewals(store, sweep, clock),
     countedEntries: new SharedSet(shared.counted),
+    openings: new TextOpenings(),
     audits: new AuditSchedule(
       config.proxyAuditPercent / 100,
       new SharedSet(shared.audits),

@@ -179,16 +179,17 @@ export class AnswerCache {
       error: error?.kind,
       key,
       reason: isCollapsed ? undefined : this.#reasonFor(request, miss, isForeign),
+      isDoubted: miss.kind === "due" && miss.reason === "doubt",
       inputCount: 1,
     };
   }
 
   /** Returns why the model was called. */
-  #reasonFor(request: CacheableRequest, { kind }: Miss, isForeign: boolean): string {
+  #reasonFor(request: CacheableRequest, miss: Miss, isForeign: boolean): string {
     if (isForeign) return pathReason(request.upstream);
     if (isLive(request)) return request.bypass ?? "live";
-    if (kind === "absent") return this.#parts.explain(request);
-    return kind === "due" ? "check" : "request";
+    if (miss.kind === "absent") return this.#parts.explain(request);
+    return miss.kind === "due" ? miss.reason : "request";
   }
 }
 

@@ -34,6 +34,8 @@ export type Review = "hit" | "spent" | "waited" | DueReview;
 
 export interface DueReview {
   readonly due: DueEntry;
+  /** Why the model is called, as in proxy_reasons.ts. */
+  readonly reason: "check" | "doubt";
   /** Returns whether the entry may stand in for an error. It is null for one in doubt or retired. */
   readonly allowsStale: (() => Promise<boolean>) | null;
 }
@@ -89,7 +91,7 @@ class EntryReview {
     if (!isComparable(whole)) {
       // After an update of its server, only a new answer is known to be right.
       if (stored.storedAtMs > request.version.markedAtMs) return "hit";
-      return { due: { ...due, role: "replaced", worth: null }, allowsStale: null };
+      return { due: { ...due, role: "replaced", worth: null }, reason: "check", allowsStale: null };
     }
     const { client, directives } = request;
     const { state, call, roles, worth, isOnlyCheck } = await checks.choose([stored], {
@@ -106,7 +108,8 @@ class EntryReview {
     parts.versions.marks.follow(request.version);
     const allowsStale = (): Promise<boolean> =>
       checks.allowsStale([stored], parts.retention.staleMs(directives));
-    return { due: { ...due, role, worth }, allowsStale: isOnlyCheck ? allowsStale : null };
+    const reason = checks.isInDoubt(stored.storedAtMs) ? "doubt" : "check";
+    return { due: { ...due, role, worth }, reason, allowsStale: isOnlyCheck ? allowsStale : null };
   }
 
   /** Serves an entry under its warranty. */

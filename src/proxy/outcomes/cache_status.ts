@@ -42,10 +42,10 @@ function parametersOf(outcome: Outcome): string {
   }
 }
 
-function storingParameter({ storing, error }: Forwarded): string {
+function storingParameter({ storing, error, isDoubted }: Forwarded): string {
   if (error !== undefined) return `; detail=${errorName(error)}`;
-  if (storing === "unknown") return "";
-  return storing === "stored" ? "; stored" : `; detail=${storing}`;
+  if (storing !== "stored" && storing !== "unknown") return `; detail=${storing}`;
+  return `${storing === "stored" ? "; stored" : ""}${isDoubted ? "; detail=doubt" : ""}`;
 }
 
 function keyParameter(key: string | undefined): string {

@@ -34,6 +34,8 @@ export interface Forwarded {
   readonly key?: string | undefined;
   /** The operator's explanation, from proxy_reasons.ts. */
   readonly reason?: string | undefined;
+  /** Whether it had an entry, but its model has not repeated an earlier answer. */
+  readonly isDoubted?: boolean;
   readonly inputCount: number;
   /** The inputs that a batch's own calls did not have to compute. */
   readonly savedCount?: number;

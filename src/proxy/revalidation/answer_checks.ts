@@ -1,16 +1,16 @@
 // Compares cached answers and rows with the model's, and applies answer_rule.ts.
 import { checksumOf } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
+import { evidenceOf } from "./answer_evidence.ts";
 import { type Content, contentOf, distanceBetween } from "./answer_match.ts";
 import {
   applyFindings,
   FIRM_VOTES_MIN,
   hasRecentNoise,
-  isAmbiguous,
   isUnsteady,
   mayBorrow,
+  type TextDifference,
   verdictOnThree,
-  votesOf,
 } from "./answer_rule.ts";
 import { NO_COVERAGE, type StoredEntry } from "./check_coverage.ts";
 import { MATCHES_PER_WARRANTY } from "./check_gate.ts";
@@ -21,14 +21,14 @@ import {
   type Finding,
   type Knowledge,
   needsGate,
+  passes,
   type Reading,
   type Sample,
   type Verdict,
 } from "./sample.ts";
 import { type Roles, type Sampling, spreadOver } from "./sample_choice.ts";
+import { TELLING_LENGTH_MIN } from "./text_openings.ts";
 
-/** A model that writes so many characters again is the same. A fine-tune keeps most shorter answers. */
-const TELLING_LENGTH_MIN = 200;
 const MEASURED_ROWS_MAX = 16;
 /** An unsteady model's audits need second calls, and often begin a doubt. */
 const UNSTEADY_AUDIT_SHARE = 0.25;
@@ -41,6 +41,13 @@ interface Mismatch {
   readonly at: number;
   readonly old: Content;
   readonly fresh: Content;
+}
+
+interface Judgement {
+  /** One for each sample. */
+  readonly verdicts: readonly Verdict[];
+  /** Whether two fresh answers have differed. */
+  readonly hasVaried: boolean;
 }
 
 export class AnswerChecks extends Checks {
@@ -63,58 +70,39 @@ export class AnswerChecks extends Checks {
     return !this.#isOwnRequestOnly && !isUnsteady(this.warranty.known, this.parts.clock.nowMs());
   }
 
+  /** Until the model has matched again, its later entries lack a warranty for the same reason. */
+  override isInDoubt(storedAtMs: number): boolean {
+    const { doubtedAtMs, coverage } = this.warranty.known;
+    return storedAtMs <= doubtedAtMs || doubtedAtMs > coverage.roundAtMs;
+  }
+
   protected get subject(): string {
     return `${this.parameters}${checksumOf(this.named)}`;
   }
 
   protected async judge(comparison: Comparison, onDelay: () => void): Promise<Finding[]> {
-    const { samples, departure, awaited } = comparison;
-    const { scope: { gate, budget, secondCalls }, request: { revalidateMs } } = this;
+    const { samples, departure } = comparison;
     const mismatches = await this.parts.pacer.run(this.#findMismatches(comparison));
-    const { known } = this.warranty;
-    const verdicts: Verdict[] = samples.map(() => "same");
-    let hasVaried = false;
-    if (samples[0].role === "repeat") {
-      hasVaried = mismatches.length > 0;
-      // One equal pair says little about a model that may vary.
-      const isTelling = !isUnsteady(known, this.parts.clock.nowMs()) && !isAmbiguous(known);
-      verdicts[0] = hasVaried ? "noise" : isTelling ? "different" : "same";
-    } else if (mismatches.length > 0) {
-      const isExplained = votesOf(known) === 0 &&
-        hasRecentNoise(known, revalidateMs, this.parts.clock.nowMs());
-      // The request's other entries may need a call of their own.
-      if (awaited === "forOthers") secondCalls.pay();
-      const maySendAgain = !this.#isOwnRequestOnly;
-      // Until its noise is known, each batch that takes a row along would need a second call.
-      const isOnCredit = samples[0].role === "audit" && awaited !== "byNobody" ||
-        mayBorrow(known, secondCalls.runLength, samples.length);
-      if (maySendAgain && secondCalls.begin(isOnCredit)) {
-        if (samples[0].role === "check") budget.pay(SECOND_CALL_PRICE);
-        if (awaited === "forItself") onDelay();
-        // The requests that wait for this check would wait for a second call too.
-        if (awaited !== "byNobody" && samples.some(needsGate)) gate.fail();
-        for (const { at } of mismatches) verdicts[at] = "unknown";
-        hasVaried = await this.#measure(comparison, mismatches, verdicts);
-      } else if (!isExplained) {
-        for (const { at } of mismatches) verdicts[at] = "unknown";
-        secondCalls.wantsRepeat = !maySendAgain;
-      }
-    }
+    const textDifference = this.#textDifferenceOf(samples[0], mismatches);
+    const { verdicts, hasVaried } = samples[0].role === "repeat"
+      ? this.#judgeRepeat(samples, mismatches)
+      : await this.#judgeMismatches(comparison, mismatches, textDifference, onDelay);
     const findings = samples.map((sample, i) => ({ ...sample, verdict: verdicts[i] }));
+    // Such a text has confirmed nothing, even if its noise has cancelled votes.
+    const reported = textDifference === "early" ? findings.map(withoutNoise) : findings;
     // The answer may be that of the model before an update.
-    if (departure.markedAtMs !== this.marks.markedAtMs) return findings;
-    // A mismatch that recent noise explains grants a warranty, as that noise has.
-    const suffices = verdicts.every((it) => it === "same") &&
+    if (departure.markedAtMs !== this.marks.markedAtMs) return reported;
+    const suffices = reported.every(passes) &&
       (mismatches.length > 0 || await this.#countMatches(samples));
-    const call = {
-      findings,
-      hasVaried,
-      suffices,
-      sentAtMs: departure.atMs,
-      nowMs: this.parts.clock.nowMs(),
-    };
+    const isLongText = samples[0].role === "doubted" && await this.#isLongText(samples[0].old);
+    const nowMs = this.parts.clock.nowMs();
+    const sentAtMs = departure.atMs;
+    const call = { findings, hasVaried, textDifference, isLongText, suffices, sentAtMs, nowMs };
+    const { doubtedAtMs } = this.warranty.known;
     await this.apply((warranty) => applyFindings(warranty, call));
-    if (this.warranty.known.noise.measuredAtMs !== call.nowMs) return findings;
+    const { known } = this.warranty;
+    if (known.doubtedAtMs > doubtedAtMs) this.#reportDoubt();
+    if (textDifference === "early" || evidenceOf(known).noiseAtMs !== nowMs) return reported;
     // The noise of some rows explains the mismatches of the others.
     return findings.map((it) => it.verdict === "same" ? it : { ...it, verdict: "noise" });
   }
@@ -158,9 +146,7 @@ export class AnswerChecks extends Checks {
   }
 
   protected override async worthOf(whole: Reading | undefined): Promise<number> {
-    if (whole === undefined) return 1;
-    const { text } = await this.parts.pacer.run(this.#contentOf(whole));
-    return text.length >= TELLING_LENGTH_MIN ? MATCHES_PER_WARRANTY : 1;
+    return whole !== undefined && await this.#isLongText(whole) ? MATCHES_PER_WARRANTY : 1;
   }
 
   protected override get isGranted(): boolean {
@@ -170,17 +156,17 @@ export class AnswerChecks extends Checks {
   /** An unsteady model has many doubts that end a few requests later. */
   protected override get toleratesDoubt(): boolean {
     const { known } = this.warranty;
-    return votesOf(known) < FIRM_VOTES_MIN &&
+    return evidenceOf(known).votes < FIRM_VOTES_MIN &&
       hasRecentNoise(known, this.request.revalidateMs, this.startedAtMs);
   }
 
   /** Counts the samples of a check that has matched. Returns whether they complete a warranty. */
   async #countMatches(samples: readonly Sample[]): Promise<boolean> {
-    const { warranty, scope: { gate }, parts: { countedEntries }, request: { api } } = this;
+    const { warranty, scope: { gate }, parts: { countedEntries } } = this;
     const due = samples.filter((it) => it.role === "check" && !warranty.vouchesFor(it));
     if (isUnbroken(warranty, due, gate)) return true;
     if (due.length === 0) return false;
-    const worth = await this.worthOf(api.list ? undefined : due[0].old);
+    const worth = await this.worthOf(due[0].old);
     let count = 0;
     for (const { key, storedAtMs } of due) {
       // Concurrent batches may check the same rows.
@@ -204,6 +190,62 @@ export class AnswerChecks extends Checks {
       if (distanceBetween(old, fresh) > 0) mismatches.push({ at, old, fresh });
     }
     return mismatches;
+  }
+
+  #textDifferenceOf({ role, key }: Sample, [mismatch]: readonly Mismatch[]): TextDifference {
+    if (mismatch === undefined || this.request.api.list) return "none";
+    const { old, fresh } = mismatch;
+    if (old.text === fresh.text) return "none";
+    // Only a check can grant a warranty or end a doubt.
+    const isExplainable = !needsGate({ role }) ||
+      this.parts.openings.startsAlike(this.key, key, old, fresh);
+    return isExplainable ? "explainable" : "early";
+  }
+
+  /** A request's repeats have one verdict together. */
+  #judgeRepeat(samples: readonly Sample[], mismatches: readonly Mismatch[]): Judgement {
+    const { known } = this.warranty;
+    const verdicts: Verdict[] = samples.map(() => "same");
+    const hasVaried = mismatches.length > 0;
+    // One equal pair says little about a model that may vary.
+    const mayVary = isUnsteady(known, this.parts.clock.nowMs()) || evidenceOf(known).isAmbiguous;
+    if (hasVaried) verdicts[0] = "noise";
+    else if (!mayVary) verdicts[0] = "different";
+    return { verdicts, hasVaried };
+  }
+
+  /** Makes a second call, if there are mismatches and it is affordable. */
+  async #judgeMismatches(
+    comparison: Comparison,
+    mismatches: readonly Mismatch[],
+    textDifference: TextDifference,
+    onDelay: () => void,
+  ): Promise<Judgement> {
+    const { samples, awaited } = comparison;
+    const { scope: { gate, budget, secondCalls }, warranty: { known } } = this;
+    const matches: Judgement = { verdicts: samples.map(() => "same"), hasVaried: false };
+    if (mismatches.length === 0) return matches;
+    const verdicts = [...matches.verdicts];
+    for (const { at } of mismatches) verdicts[at] = "unknown";
+    const isExplained = evidenceOf(known).votes === 0 &&
+      hasRecentNoise(known, this.request.revalidateMs, this.parts.clock.nowMs());
+    // The request's other entries may need a call of their own.
+    if (awaited === "forOthers") secondCalls.pay();
+    // More noise would end no doubt about texts, so no hits would repay the call.
+    const mayRepay = !isExplained || textDifference === "none";
+    // Until its noise is known, each batch that takes a row along would need a second call.
+    const isOnCredit = samples[0].role === "audit" && awaited !== "byNobody" ||
+      mayRepay && mayBorrow(known, secondCalls.runLength, samples.length);
+    if (this.#isOwnRequestOnly || !secondCalls.begin(isOnCredit)) {
+      if (isExplained && textDifference !== "early") return matches;
+      secondCalls.wantsRepeat = this.#isOwnRequestOnly;
+      return { verdicts, hasVaried: false };
+    }
+    if (samples[0].role === "check") budget.pay(SECOND_CALL_PRICE);
+    if (awaited === "forItself") onDelay();
+    // The requests that wait for this check would wait for a second call too.
+    if (awaited !== "byNobody" && samples.some(needsGate)) gate.fail();
+    return { verdicts, hasVaried: await this.#measure(comparison, mismatches, verdicts) };
   }
 
   /** Sets the verdicts that a second call allows. Returns whether it has differed from the first. */
@@ -232,7 +274,27 @@ export class AnswerChecks extends Checks {
     return hasVaried;
   }
 
+  async #isLongText(reading: Reading): Promise<boolean> {
+    if (this.request.api.list) return false;
+    const { text } = await this.parts.pacer.run(this.#contentOf(reading));
+    return text.length >= TELLING_LENGTH_MIN;
+  }
+
+  /** An unsteady model has many doubts, so the line appears at most once an hour. */
+  #reportDoubt(): void {
+    const { audits, log } = this.parts;
+    const line = `${this.modelText} has not repeated a cached answer; its earlier entries are in ` +
+      "doubt, and are computed again";
+    if (audits.isPaused("reports", line)) return;
+    audits.pause("reports", line);
+    log.inform(line);
+  }
+
   #contentOf(reading: Reading): Generator<void, Content> {
     return contentOf(reading, this.request.api);
   }
+}
+
+function withoutNoise(finding: Finding): Finding {
+  return finding.verdict === "noise" ? { ...finding, verdict: "unknown" } : finding;
 }

@@ -83,9 +83,7 @@ export function* contentOf({ type, body }: Reading, api: Api): Generator<void, C
 /** Returns 0 for equal contents. Of two texts, those with a longer common start are closer. */
 export function distanceBetween(a: Content, b: Content): number {
   if (a.text !== b.text || a.numbers.length !== b.numbers.length) {
-    let length = 0;
-    while (length < a.text.length && a.text[length] === b.text[length]) length++;
-    return TEXT_DISTANCE / (1 + length);
+    return TEXT_DISTANCE / (1 + commonLength(a.text, b.text));
   }
   const { share, floor } = a.precision;
   return a.numbers.reduce((most, x, i) => {
@@ -94,6 +92,13 @@ export function distanceBetween(a: Content, b: Content): number {
     const areIntegers = Number.isInteger(x) && Number.isInteger(y);
     return distance > (areIntegers ? 0 : share) ? Math.max(most, distance) : most;
   }, 0);
+}
+
+/** Returns how many characters two texts have in common at their start. */
+export function commonLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length++;
+  return length;
 }
 
 function* readStream(

@@ -1,6 +1,6 @@
 // The rule for cached answers and rows: what the findings of one call change about their model.
 //
-// A mismatch proves little, because hosted models vary at temperature 0. A second call tells more.
+// A mismatch proves little, because many models vary at temperature 0. A second call tells more.
 //
 // the fresh answer                     verdict    effect
 // -------------------------------------------------------------------------------------------------
@@ -8,10 +8,16 @@
 //                                                 a doubt.
 // differs, and a second one is four    different  It begins a doubt, and is a vote for a change.
 // times closer to it                              Ten votes retire the entries in doubt.
-// differs, and so does a second one    noise      It cancels two votes. If none remain, it ends the
-//                                                 doubt, and grants a warranty.
-// differs, without a second call       unknown    It begins a doubt, or counts as a match while the
-//                                                 last noise is recent and no vote remains.
+// differs, and so does a second one    noise      It cancels two votes. If none remain, the model is
+//                                                 unsteady, and a shorter run ends its doubts.
+// differs, without a second call       unknown    It begins a doubt.
+//
+// While the last noise is recent and no vote remains, it *explains* a mismatch:
+//
+// - Numbers and rows then count as a match. Their measured noise also ends a doubt at once.
+// - A text counts as a match only if it starts alike (text_openings.ts), and otherwise begins a doubt.
+//   A fine-tune's texts differ just as noisy ones do, so noise is no evidence for the same model.
+// - An audit begins no doubt. It grants no warranty either.
 //
 // One match renews a warranty. Once that has lapsed, a short answer or a row is only one of the
 // matches that check_gate.ts counts, because a fine-tune keeps most of them.
@@ -22,10 +28,10 @@
 // Unlike a doubt about vectors, this one exists only in the record. Noise begins many that end a few
 // requests later, and a mark would keep all running calls from storing their answers.
 import { DAY_MS } from "../../config/proxy_settings.ts";
+import { evidenceOf, withEvidence } from "./answer_evidence.ts";
 import { NO_COVERAGE, withMatches } from "./check_coverage.ts";
-import { NO_NOISE, NO_STREAK } from "./check_record.ts";
 import type { Warranty } from "./warranty.ts";
-import { type Finding, type Knowledge, passes, type Verdict } from "./sample.ts";
+import { type Finding, type Knowledge, needsGate, passes, type Verdict } from "./sample.ts";
 import { MATCHES_TO_CLEAR, stateOf } from "./vector_rule.ts";
 
 export const VOTES_TO_RETIRE = 10;
@@ -35,16 +41,24 @@ const VOTES_PER_NOISE = 2;
 const CLOSENESS_MIN = 4;
 /** An unsteady model seldom has a long run of matches. */
 const UNSTEADY_MATCHES_TO_CLEAR = 6;
+/** Two long texts are enough. A fine-tune keeps the start of one among some hundreds. */
+const MATCHES_PER_LONG_TEXT = 3;
 /** For so long, measured noise explains the mismatches that get no second call. */
 const NOISE_EXPLAINS_MS = 320_000;
 /** The inputs in a row that must have been compared, before a second call is made on credit. */
 const RUN_TO_BORROW = 24;
 const AMBIGUOUS_RUN_TO_BORROW = 8;
 
+/** How a whole answer's text differs from the fresh one. It is `none` for numbers and rows. */
+export type TextDifference = "none" | "explainable" | "early";
+
 export interface CallFindings {
   readonly findings: readonly Finding[];
   /** Whether two fresh answers have differed. */
   readonly hasVaried: boolean;
+  readonly textDifference: TextDifference;
+  /** Whether the sample is in doubt, and its text is long enough to tell models apart. */
+  readonly isLongText: boolean;
   /** Whether these matches, with those before them, are enough for a warranty. */
   readonly suffices: boolean;
   readonly sentAtMs: number;
@@ -56,24 +70,15 @@ export function verdictOnThree(oldToFresh: number, oldToSecond: number, noise: n
   return CLOSENESS_MIN * noise < Math.min(oldToFresh, oldToSecond) ? "different" : "noise";
 }
 
-export function votesOf({ streak }: Knowledge): number {
-  return streak.grossCount;
-}
-
 /** Whether the model has lately differed from itself. */
-export function isUnsteady({ noise }: Knowledge, nowMs: number): boolean {
-  return nowMs - noise.measuredAtMs < DAY_MS;
+export function isUnsteady(known: Knowledge, nowMs: number): boolean {
+  return nowMs - evidenceOf(known).noiseAtMs < DAY_MS;
 }
 
-/** Whether a doubt's findings are not those of a plain swap, so that they may yet prove to be noise. */
-export function isAmbiguous({ noise }: Knowledge): boolean {
-  return noise.distance > 0;
-}
-
-export function hasRecentNoise({ noise }: Knowledge, periodMs: number, nowMs: number): boolean {
+export function hasRecentNoise(known: Knowledge, periodMs: number, nowMs: number): boolean {
   // It lasts until the next renewal, unless the period is much shorter than by default.
   const recentMs = Math.max(4 / 3 * periodMs, Math.min(16 / 3 * periodMs, NOISE_EXPLAINS_MS));
-  return nowMs - noise.measuredAtMs < recentMs;
+  return nowMs - evidenceOf(known).noiseAtMs < recentMs;
 }
 
 /**
@@ -81,82 +86,79 @@ export function hasRecentNoise({ noise }: Knowledge, periodMs: number, nowMs: nu
  * once would never hit on an unsteady model. After a plain swap of the model this happens once.
  */
 export function mayBorrow(known: Knowledge, earlierCount: number, inputCount: number): boolean {
+  const { isAmbiguous, votes } = evidenceOf(known);
   // A lone request would never repay it.
   const count = earlierCount === 0 ? 0 : earlierCount + inputCount;
-  if (isAmbiguous(known)) return count >= AMBIGUOUS_RUN_TO_BORROW;
-  return count >= RUN_TO_BORROW && votesOf(known) === 0;
+  if (isAmbiguous) return count >= AMBIGUOUS_RUN_TO_BORROW;
+  return count >= RUN_TO_BORROW && votes === 0;
 }
 
 /** Returns what is known after a call, which is `warranty.known` itself if that has not changed. */
-export function applyFindings(warranty: Warranty, call: CallFindings): Knowledge {
+export function applyFindings(warranty: Warranty, all: CallFindings): Knowledge {
   const { known } = warranty;
-  const findings = call.findings.filter((it) => stateOf(known, it.storedAtMs) !== "retired");
+  const findings = all.findings.filter((it) => stateOf(known, it.storedAtMs) !== "retired");
+  const call = { ...all, findings };
   const countOf = (verdict: Verdict): number =>
     findings.filter((it) => it.verdict === verdict).length;
+  if (countOf("same") === findings.length) return afterMatches(warranty, known, call);
   const noiseCount = countOf("noise");
-  const votes = votesOf(known) + countOf("different") - VOTES_PER_NOISE * noiseCount;
-  if (noiseCount > 0 && votes <= 0) {
-    const noise = { distance: 0, measuredAtMs: call.nowMs };
-    return withWarranty(warranty, { ...withoutDoubt(known), noise }, findings, call);
+  const votes = evidenceOf(known).votes + countOf("different") - VOTES_PER_NOISE * noiseCount;
+  if (noiseCount === 0 || votes > 0) return afterMismatches(withEvidence(known, { votes }), call);
+  const unsteady = withEvidence(known, { noiseAtMs: call.nowMs, votes: 0 });
+  switch (call.textDifference) {
+    case "none":
+      return withWarranty(warranty, withoutDoubt(unsteady), call);
+    case "explainable":
+      return afterMatches(warranty, unsteady, call);
+    case "early":
+      return afterMismatches(unsteady, call);
   }
-  if (findings.every(({ verdict }) => verdict === "same")) {
-    return afterMatches(warranty, findings, call);
+}
+
+function afterMatches(warranty: Warranty, known: Knowledge, all: CallFindings): Knowledge {
+  const checks = all.findings.filter(needsGate);
+  const call = { ...all, findings: checks };
+  const count = checks.filter(({ storedAtMs }) => stateOf(known, storedAtMs) === "doubted").length;
+  if (checks.length === 0) return known;
+  if (count === 0) return call.suffices ? withWarranty(warranty, known, call) : known;
+  const evidence = evidenceOf(known);
+  const isLenient = isUnsteady(known, call.nowMs);
+  const worth = isLenient && call.isLongText && evidence.votes === 0 ? MATCHES_PER_LONG_TEXT : 1;
+  const matchCount = evidence.matchCount + count * worth;
+  if (matchCount >= (isLenient ? UNSTEADY_MATCHES_TO_CLEAR : MATCHES_TO_CLEAR)) {
+    return withWarranty(warranty, withoutDoubt(known), call);
   }
-  const mismatches = findings.filter(({ role, verdict }) =>
-    role !== "repeat" && verdict !== "same"
-  );
-  const latestMs = mismatches.reduce((most, { storedAtMs }) => Math.max(most, storedAtMs), 0);
+  return withEvidence(known, { isAmbiguous: true, matchCount });
+}
+
+/** `known` has the call's votes already. */
+function afterMismatches(known: Knowledge, call: CallFindings): Knowledge {
+  const compared = call.findings.filter(({ role }) => role !== "repeat");
+  const latestMs = compared.filter(({ verdict }) => verdict !== "same")
+    .reduce((most, { storedAtMs }) => Math.max(most, storedAtMs), 0);
   // The answers of this call are of the new model.
   const doubtedAtMs = latestMs > known.doubtedAtMs
     ? Math.max(latestMs, call.sentAtMs - 1)
     : known.doubtedAtMs;
-  if (votes >= VOTES_TO_RETIRE) {
-    const cleared = { ...withoutDoubt(known), noise: NO_NOISE, coverage: NO_COVERAGE };
+  const evidence = evidenceOf(known);
+  if (evidence.votes >= VOTES_TO_RETIRE) {
+    const cleared = withEvidence(withoutDoubt(known), { noiseAtMs: 0 });
     // The mark extends the retirement to young entries.
     const markedAtMs = Math.max(doubtedAtMs, known.markedAtMs);
-    return { ...cleared, markedAtMs, retiredUntilMs: doubtedAtMs };
+    return { ...cleared, coverage: NO_COVERAGE, markedAtMs, retiredUntilMs: doubtedAtMs };
   }
-  const isMixed = call.hasVaried || findings.some((it) => it.role !== "repeat" && passes(it));
-  return {
-    ...isMixed ? asAmbiguous(known) : known,
-    doubtedAtMs,
-    streak: { ...NO_STREAK, grossCount: votes },
-  };
+  const isAmbiguous = evidence.isAmbiguous || call.hasVaried || compared.some(passes);
+  return withEvidence({ ...known, doubtedAtMs }, { isAmbiguous, matchCount: 0 });
 }
 
-function afterMatches(
-  warranty: Warranty,
-  findings: readonly Finding[],
-  call: CallFindings,
-): Knowledge {
-  const { known } = warranty;
-  const checks = findings.filter(({ role }) => role === "check" || role === "doubted");
-  const count = checks.filter(({ storedAtMs }) => stateOf(known, storedAtMs) === "doubted").length;
-  if (checks.length === 0) return known;
-  if (count === 0) return call.suffices ? withWarranty(warranty, known, checks, call) : known;
-  const matchCount = known.streak.matchCount + count;
-  if (
-    matchCount >= (isUnsteady(known, call.nowMs) ? UNSTEADY_MATCHES_TO_CLEAR : MATCHES_TO_CLEAR)
-  ) {
-    return withWarranty(warranty, withoutDoubt(known), checks, call);
-  }
-  return { ...asAmbiguous(known), streak: { ...known.streak, matchCount } };
-}
-
-function withWarranty(
-  warranty: Warranty,
-  known: Knowledge,
-  findings: readonly Finding[],
-  { nowMs }: CallFindings,
-): Knowledge {
-  const samples = findings.filter(({ role }) => role !== "repeat");
-  return { ...known, coverage: withMatches(known, samples, warranty, nowMs) };
+function withWarranty(warranty: Warranty, known: Knowledge, call: CallFindings): Knowledge {
+  const samples = call.findings.filter(({ role }) => role !== "repeat");
+  return { ...known, coverage: withMatches(known, samples, warranty, call.nowMs) };
 }
 
 function withoutDoubt(known: Knowledge): Knowledge {
-  return { ...known, doubtedAtMs: 0, streak: NO_STREAK, noise: { ...known.noise, distance: 0 } };
-}
-
-function asAmbiguous(known: Knowledge): Knowledge {
-  return { ...known, noise: { ...known.noise, distance: 1 } };
+  return withEvidence(
+    { ...known, doubtedAtMs: 0 },
+    { isAmbiguous: false, matchCount: 0, votes: 0 },
+  );
 }

@@ -7,7 +7,7 @@ import type { Scope } from "../versions/scopes.ts";
 import type { WarrantyClock } from "./warranty_clock.ts";
 
 /** A pause holds on all workers, for one to two of these periods. */
-const PAUSES_MS = { audits: 60_000, measurements: 3_600_000 } as const;
+const PAUSES_MS = { audits: 60_000, measurements: 3_600_000, reports: 3_600_000 } as const;
 /** Audits take one request in so many, or more if they still get so many entries each. */
 const GROUPING = 16;
 /** Each holds a connection, for minutes if the model hangs. */
@@ -38,7 +38,7 @@ export class AuditSchedule {
     return isFull || this.unattended.has(id) || this.isPaused("audits", id) ? [] : drawn;
   }
 
-  /** Pauses the audits of a scope, or the measurements of noise for a subject's small requests. */
+  /** Pauses a scope's audits, the measurements of noise for a subject's small requests, or a log line. */
   pause(kind: keyof typeof PAUSES_MS, id: string): void {
     for (const periodsAhead of [0, 1]) this.pauses.add(this.#nameOf(kind, id, periodsAhead));
   }

@@ -12,6 +12,7 @@ import type { CheckRecords } from "./check_records.ts";
 import type { WarrantyClock } from "./warranty_clock.ts";
 import type { Renewals } from "./renewals.ts";
 import type { Retention } from "./retention.ts";
+import type { TextOpenings } from "./text_openings.ts";
 
 export interface CheckParts extends VersionParts {
   readonly versions: EntryVersions & { readonly marks: VectorMarks };
@@ -23,6 +24,7 @@ export interface CheckParts extends VersionParts {
   readonly scopeWords: Float64Array;
   /** The entries whose matches have been counted towards a warranty. */
   readonly countedEntries: SharedSet;
+  readonly openings: TextOpenings;
   readonly audits: AuditSchedule;
   readonly budget: BufferBudget;
   readonly statistics: ProxyStatistics;

@@ -14,8 +14,7 @@
 // Times are Unix milliseconds, or 0 for none. There are at most 24 periods. `check_coverage.ts`
 // explains rounds, bounds and periods.
 //
-// For answers and rows, the noise is 1 during an ambiguous doubt, and the mismatches beyond 50 % are
-// the votes of answer_rule.ts.
+// Answers and rows give some numbers of the header another meaning; see answer_evidence.ts.
 //
 // If the key of vectors is missing, it starts from the one with `3` in place of the checksum, or else
 // from the one with neither. That value has one of two earlier layouts:

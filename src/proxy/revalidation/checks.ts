@@ -1,11 +1,12 @@
 // Applies warranty_rule.ts for one request: reads what is known about its subject, chooses the
 // samples, and stores what their comparison has shown. Its subclasses compare vectors and answers.
 import { remembered } from "../../bytes/memoized.ts";
+import { shownUrl } from "../../config/proxy_settings.ts";
 import { embeds } from "../apis/api.ts";
 import type { Presence } from "../messages/presence.ts";
 import { ProxyError } from "../messages/proxy_error.ts";
 import { HOLD_MS } from "../resources/proxy_limits.ts";
-import { checksumOf } from "../versions/named_version.ts";
+import { checksumOf, shortened } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
 import { lapsedBefore, type StoredEntry } from "./check_coverage.ts";
 import { MATCHES_PER_WARRANTY } from "./check_gate.ts";
@@ -227,6 +228,11 @@ export abstract class Checks {
     return storedAtMs < warranty.dayOldBeforeMs || scope.budget.takeAudit();
   }
 
+  /** Whether a whole answer of this time misses because its model has not repeated itself. */
+  isInDoubt(_storedAtMs: number): boolean {
+    return false;
+  }
+
   /** Whether a batch that calls the model anyway takes cached inputs along. */
   get takesAlong(): boolean {
     return true;
@@ -277,6 +283,12 @@ export abstract class Checks {
   /** Whether the check of another subject counts for this one. */
   protected get isNameConfirmed(): boolean {
     return false;
+  }
+
+  /** The model and its upstream, as the log names them. */
+  protected get modelText(): string {
+    const { model, version } = this.request;
+    return `the model ${JSON.stringify(shortened(model))} at ${shownUrl(version.base)}`;
   }
 
   protected get marks(): Marks {

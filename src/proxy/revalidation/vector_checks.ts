@@ -1,6 +1,4 @@
 // Compares cached vectors with the model's, and applies vector_rule.ts.
-import { shownUrl } from "../../config/proxy_settings.ts";
-import { shortened } from "../versions/named_version.ts";
 import type { Marks } from "../versions/vector_marks.ts";
 import type { StoredEntry } from "./check_coverage.ts";
 import { type CheckRecord, EMPTY_RECORD } from "./check_record.ts";
@@ -118,8 +116,6 @@ export class VectorChecks extends Checks {
   }
 
   #warn(text: string): void {
-    const { model, version } = this.request;
-    const name = JSON.stringify(shortened(model));
-    this.parts.log.warnOnce(`the model ${name} at ${shownUrl(version.base)} ${text}`);
+    this.parts.log.warnOnce(`${this.modelText} ${text}`);
   }
 }

@@ -3,7 +3,7 @@
 //
 // state      the entries                                              their check
 // -------------------------------------------------------------------------------------------------
-// wavering   are in a weak doubt, under an unsteady model's warranty  runs in the background
+// wavering   are in an unsteady model's weak doubt, but still covered runs in the background
 // doubted    are in doubt                                             blocks the request
 // expiring   have a warranty that a slow model has to renew now       runs in the background
 // held       have a warranty, or are in their first period            is not needed
@@ -99,7 +99,9 @@ function warrantyStateOf(
   { gate, isNameConfirmed, toleratesDoubt }: Circumstances,
 ): WarrantyState {
   if (doubted.length > 0) {
-    return toleratesDoubt && warranty.isValid && unvouched.length === 0 ? "wavering" : "doubted";
+    // The warranty may be that of a new model's entries.
+    const isCovered = unvouched.length === 0 && doubted.every((it) => warranty.vouchesFor(it));
+    return toleratesDoubt && warranty.isValid && isCovered ? "wavering" : "doubted";
   }
   const isRenewable = gate.isSteady && isUnbroken(warranty, due, gate);
   if (unvouched.length === 0) return due.length > 0 && isRenewable ? "expiring" : "held";

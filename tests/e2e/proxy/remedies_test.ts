@@ -26,6 +26,8 @@ interface Conduct {
   readonly answer?: (call: ModelCall) => unknown;
   /** The time between the first request and the second. */
   readonly pauseDays?: number;
+  /** Whether the first request is also repeated after a further such pause, before the second. */
+  readonly isRepeated?: true;
 }
 
 /** `words` are part of the remedy, and `change` does what they say. */
@@ -68,6 +70,11 @@ const VARIED: Conduct = {
   ...asking(CHAT, chat("a"), { baggage: "a" }),
   ...answering(GOOD, { vary: "baggage" }),
 };
+const UNSTEADY: Conduct = {
+  answer: (call) => sendJson(call, wholeAnswer("chat/completions", "id", [`${call.number}`])),
+  pauseDays: 0.1,
+  isRepeated: true,
+};
 
 // deno-fmt-ignore
 const REMEDIES: readonly Remedy[] = [
@@ -100,6 +107,8 @@ const REMEDIES: readonly Remedy[] = [
     answer: (call) => sendJson(call, embeddingAnswer(call.json, () => [1, call.number === 1 ? 0 : 0.05])),
     pauseDays: 2,
   }, flagged("--proxy-vector-tolerance", "8")],
+  ["doubt", "--ttl-rule for that model", UNSTEADY, flagged("--ttl-rule", "proxy:m:*=1d")],
+  ["doubt", "max-age", UNSTEADY, controlled("max-age=86400")],
   ["live", "only-if-cached", { ...asking("/api/show", {}), ...flagged("--proxy-cache-sampled") },
     { request: (turn) => ["/api/show", {}, turn > 0 ? { "cache-control": "only-if-cached" } : {}] }],
   ["unrecorded", "record again", controlled("only-if-cached"), PLAIN],
@@ -155,7 +164,7 @@ const REMEDIES: readonly Remedy[] = [
 ];
 
 async function run([reason, words, before, change]: Remedy, isFollowed: boolean): Promise<void> {
-  const { flags = [], request, answer, pauseDays = 0 } = {
+  const { flags = [], request, answer, pauseDays = 0, isRepeated } = {
     ...PLAIN,
     ...before,
     ...isFollowed && change,
@@ -166,6 +175,11 @@ async function run([reason, words, before, change]: Remedy, isFollowed: boolean)
   if (answer !== undefined) model.behave = answer;
   await proxy.post(...request!(0));
   await proxy.untilIdle();
+  if (isRepeated) {
+    clock.advance(pauseDays * DAY_MS);
+    await proxy.post(...request!(0));
+    await proxy.untilIdle();
+  }
   if (isFollowed) await takeAdvice(proxy);
   clock.advance(pauseDays * DAY_MS);
   await proxy.post(...request!(1));

@@ -23,7 +23,8 @@ function countOf(replies: readonly Reply[], weights: number): number {
 }
 
 for (const kind of [CHAT, ROWS, VECTORS]) {
-  for (const noise of [0, 0.2, 1]) {
+  // unsteady_texts_test.ts has the costs of noisy texts.
+  for (const noise of kind === CHAT ? [0] : [0, 0.2, 1]) {
     Deno.test(`${kind.name} with a noise of ${noise} cost at most 6 further inputs per 100 hits`, async () => {
       using t = new Traffic(kind);
       const all = inputs(0, kind.isBatch ? 5000 : 1500);
@@ -70,7 +71,9 @@ for (const kind of [CHAT, STREAM, RERANK, LISTED, ROWS, CLASSES]) {
     t.model.status = 503;
     assert.equal((await t.ask([ALL[30]])).status, 503);
   });
+}
 
+for (const kind of [RERANK, ROWS, CLASSES]) {
   Deno.test(`a model of ${kind.name} that never repeats itself gets a warranty of one period`, async () => {
     using t = new Traffic(kind);
     t.noise = 1;
@@ -157,21 +160,6 @@ for (const kind of [LISTED, CLASSES]) {
     assert.equal(Math.max(...t.callCounts.values()), 1);
   });
 }
-
-Deno.test("a binary answer is not compared, but misses after an update of its server", async () => {
-  for (const [type, bytes] of [["application/octet-stream", [65]], ["text/html", [255]]] as const) {
-    using t = new Traffic(LISTED);
-    t.headers = [["content-type", type]];
-    t.model.respond = () => [200, Uint8Array.from(bytes)];
-    t.random = () => 0;
-    await t.ask([FIRST]);
-    await t.pause(7200);
-    assert.equal((await t.ask([FIRST])).cache, "hit");
-    assert.deepEqual([...t.callCounts.values()], [1, 0]);
-    await t.post({}, {}, "/v2/repository/models/part/load");
-    assert.deepEqual((await t.job([FIRST, FIRST])).map(({ cache }) => cache), ["miss", "hit"]);
-  }
-});
 
 Deno.test("a check whose answer reports an error relays it, and grants no warranty", async () => {
   const errors = [[CHAT, '{"error":"busy"}'], [STREAM, 'data: {"error":"busy"}\n\n']] as const;

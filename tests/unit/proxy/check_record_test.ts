@@ -1,5 +1,6 @@
 // The size and the formats of the record of checks.
 import assert from "node:assert/strict";
+import { evidenceOf, withEvidence } from "../../../src/proxy/revalidation/answer_evidence.ts";
 import {
   covers,
   lapsedBefore,
@@ -67,6 +68,13 @@ Deno.test("MFC3 has the documented layout", () => {
   };
   assert.deepEqual(decodeRecord(value), record);
   assert.deepEqual(encodeRecord(record, HEAP), value);
+});
+
+Deno.test("the evidence about answers keeps its places in MFC3", () => {
+  const value = valueOf("MFC3", [1, 2, 0, 0, 5, 6, 0, 0, 0]);
+  const evidence = { isAmbiguous: true, noiseAtMs: 2, matchCount: 5, votes: 6 };
+  assert.deepEqual(evidenceOf(decodeRecord(value)), evidence);
+  assert.deepEqual(encodeRecord(withEvidence(EMPTY_RECORD, evidence), HEAP), value);
 });
 
 Deno.test("a match counts after any value has been read", () => {

@@ -71,6 +71,10 @@ Deno.test("planChecks() names the state of a warranty, and the check that it nee
     [{ atS: 5, hitAtS: 4, entry: OLDER, passedCount: 3 }, "rationed background"],
     [{ atS: 5, hitAtS: 4, isDoubted: true }, "doubted blocking"],
     [{ atS: 5, hitAtS: 4, isDoubted: true, toleratesDoubt: true }, "wavering background"],
+    [
+      { atS: 5, hitAtS: 4, entry: OLDER, isDoubted: true, toleratesDoubt: true },
+      "doubted blocking",
+    ],
     [{ atS: 61, hitAtS: 59, isDoubted: true, toleratesDoubt: true }, "doubted blocking"],
   ];
   assert.deepEqual(table.map(([situation]) => planOf(situation)), table.map(([, plan]) => plan));
