@@ -9,12 +9,10 @@ import { runsModel } from "../outcomes/request_purpose.ts";
 import type { SharedSet } from "../resources/shared_set.ts";
 import type { AnswerSink, Exchange, Upstream, UpstreamRequest } from "../upstream/upstream.ts";
 import { checksumOf } from "../versions/named_version.ts";
-import { mayIdentify } from "../versions/scopes.ts";
+import { mayIdentify, QUERY_KEY } from "../versions/scopes.ts";
 
 const UNAUTHORIZED = 401;
 const FORBIDDEN = 403;
-/** Google's APIs take their key in the query. */
-const QUERY_KEY = /[?&](?:api[-_]?)?key=[^&]*/i;
 
 /** It sees the answers by standing in for the upstream. */
 export class RefusedClients implements Upstream {

@@ -2,11 +2,13 @@
 import { embeds } from "../apis/api.ts";
 import { apiNamed } from "../apis/api_table.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
+import { jsonLengthOf } from "../content/tensor_content.ts";
 import type { Bytes } from "../messages/body_source.ts";
-import { headerValue } from "../messages/proxy_headers.ts";
+import { type Header, headerValue } from "../messages/proxy_headers.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { AnswerInspection } from "../policy/storing_policy.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
+import { UNCOMPARED } from "../revalidation/access_checks.ts";
 import { isComparable } from "../revalidation/answer_match.ts";
 import { checkInBackground } from "../revalidation/background_check.ts";
 import { UNATTENDED_MS_MAX } from "../revalidation/check_gate.ts";
@@ -24,6 +26,7 @@ import {
 } from "../revalidation/subjects.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
 import { namedBy } from "../versions/named_version.ts";
+import { hasCredential } from "../versions/scopes.ts";
 import { callOf, type CallRequest, type DueEntry } from "./call_request.ts";
 
 /**
@@ -64,6 +67,7 @@ export function reviewAnswer(
 class EntryReview {
   readonly checks: Checks;
   readonly #parameters: string;
+  readonly #reading: Reading;
 
   constructor(
     readonly parts: ProxyParts,
@@ -73,12 +77,13 @@ class EntryReview {
     readonly scope: ScopeState,
   ) {
     this.#parameters = parametersOf(parts, request);
+    this.#reading = readingOf(entry);
     this.checks = checksOf(
       parts,
       request,
       scope,
       this.#parameters,
-      namedBy(entry),
+      this.#reading.named,
       entry.description.modelMs,
     );
   }
@@ -87,11 +92,15 @@ class EntryReview {
     const { parts, request, key, checks } = this;
     const stored = { storedAtMs: this.entry.description.storedAtMs, size: this.#size };
     const due = { ...stored, key, parameters: this.#parameters };
-    const whole = readingOf(this.entry);
-    if (!isComparable(whole)) {
+    const whole = this.#reading;
+    if (whole.named === UNCOMPARED) {
       // After an update of its server, only a new answer is known to be right.
-      if (stored.storedAtMs > request.version.markedAtMs) return "hit";
-      return { due: { ...due, role: "replaced", worth: null }, reason: "check", allowsStale: null };
+      if (stored.storedAtMs <= request.version.markedAtMs) {
+        const replaced = { ...due, role: "replaced", worth: null } as const;
+        return { due: replaced, reason: "check", allowsStale: null };
+      }
+      const { url, headers } = request.upstream;
+      if (!hasCredential(url, parts.keys.headers.withCredentials(headers))) return "hit";
     }
     const { client, directives } = request;
     const { state, call, roles, worth, isOnlyCheck } = await checks.choose([stored], {
@@ -117,21 +126,20 @@ class EntryReview {
     const { parts: { audits, budget }, request, entry } = this;
     const isAudited = entry.description.storedAtMs < unauditedSinceMs(this.parts, request) &&
       audits.draw([entry], request.version.scope, budget.isSpent).length > 0 &&
-      this.checks.allowsAudit(entry.description.storedAtMs) && isComparable(readingOf(entry));
+      this.checks.allowsAudit(entry.description.storedAtMs);
     return isAudited ? this.#check("audit") : this.#served(false);
   }
 
   /** Serves a young entry, and compares it if that can show whether its model repeats itself. */
   async repeat(): Promise<Review> {
-    const { entry } = this;
-    const isCompared = isComparable(readingOf(entry)) &&
-      await this.checks.takeRepeat([{ storedAtMs: entry.description.storedAtMs, size: 0 }]);
+    const { storedAtMs } = this.entry.description;
+    const isCompared = await this.checks.takeRepeat([{ storedAtMs, size: 0 }]);
     return isCompared ? this.#check("repeat") : this.#served(false);
   }
 
   #check(role: SampleRole): Review {
     const { parts, request, key, entry } = this;
-    const old = { ...readingOf(entry), body: new Uint8Array(entry.body) };
+    const old = { ...this.#reading, body: new Uint8Array(entry.body) };
     const { storedAtMs } = entry.description;
     const sample: Sample = { storedAtMs, size: this.#size, role, key, index: 0, old };
     const inputs = wholeInput(
@@ -176,12 +184,13 @@ export async function confirmAnswer(
     return false;
   }
   const scope = scopeStateOf(parts, request);
-  const checks = checksOf(parts, request, scope, parameters, namedBy(old), 0, sentAtMs);
+  const reading = readingOf(old);
+  const checks = checksOf(parts, request, scope, parameters, reading.named, 0, sentAtMs);
   const endsAtMs = parts.sweep.nowMs() + UNATTENDED_MS_MAX;
   const isWanted = (): boolean => parts.sweep.nowMs() < endsAtMs;
   const inputs = wholeInput(parts, call, requestBody);
   const [finding] = await checks.compare({
-    samples: [{ storedAtMs, size, role, key, index: 0, old: readingOf(old) }],
+    samples: [{ storedAtMs, size, role, key, index: 0, old: reading }],
     answers: [readingOf(entry)],
     calls: new SampleCalls(parts, request, inputs, charge, isWanted),
     departure: { atMs: sentAtMs, markedAtMs: request.version.markedAtMs },
@@ -211,8 +220,14 @@ function served({ directives }: CacheableRequest, scope: ScopeState, hasCall: bo
 }
 
 function readingOf(entry: Answer): Reading {
-  const type = headerValue(entry.description.headers, "content-type") ?? "";
-  return { body: entry.body, type, named: namedBy(entry) };
+  return readingWith(entry.description.headers, entry.body, namedBy(entry));
+}
+
+function readingWith(headers: readonly Header[], body: Uint8Array, named: string): Reading {
+  const type = headerValue(headers, "content-type") ?? "";
+  const jsonBytes = jsonLengthOf(headers) || undefined;
+  const isBinary = !isComparable({ body, type, jsonBytes });
+  return { body, type, jsonBytes, named: isBinary ? UNCOMPARED : named };
 }
 
 /** Returns the inputs of a request that is cached whole, and so counts as one. */
@@ -228,8 +243,7 @@ function wholeInput(parts: ProxyParts, request: CallRequest, body: Bytes): Sampl
       // Faulty vectors are judged like those of a batch.
       const isBroken = inspection.findFlaw(answer) === "incomplete" &&
         !embeds(apiNamed(request.apiName));
-      const type = headerValue(head.headers, "content-type") ?? "";
-      return Promise.resolve(isBroken ? null : [{ body: answer, type, named: check.named }]);
+      return Promise.resolve(isBroken ? null : [readingWith(head.headers, answer, check.named)]);
     },
   };
 }

@@ -1,9 +1,11 @@
 // Measures how far two answers are apart, apart from their IDs, times, usage and division into events.
 import { isUtf8 } from "node:buffer";
 import { createParser } from "eventsource-parser";
+import { latin1 } from "../../bytes/latin1.ts";
 import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Api } from "../apis/api.ts";
 import { LISTED } from "../apis/api_table.ts";
+import { withTensorData } from "../apis/binary_tensors.ts";
 import { isObject, parseJson } from "../messages/json_spans.ts";
 import { EVENT_STREAM, isStreamType } from "../messages/stream_types.ts";
 import { SHAPED_BYTES_MAX } from "../resources/proxy_limits.ts";
@@ -46,12 +48,12 @@ const CALL_NAME = new RegExp(
 );
 const OUTER_CALL_NAME = /^(?:id|created(?:_at)?|usage|meta(?:_info)?|timings|system_fingerprint)$/;
 
-/** Whether an answer is text. Some servers label audio as HTML. */
-export function isComparable({ type, body }: Pick<Reading, "type" | "body">): boolean {
-  return TEXT_TYPE.test(type) && isUtf8(body);
+/** Whether an answer has text or tensors. Some servers label audio as HTML. */
+export function isComparable({ type, body, jsonBytes }: Omit<Reading, "named">): boolean {
+  return jsonBytes !== undefined || TEXT_TYPE.test(type) && isUtf8(body);
 }
 
-export function* contentOf({ type, body }: Reading, api: Api): Generator<void, Content> {
+export function* contentOf({ type, body, jsonBytes }: Reading, api: Api): Generator<void, Content> {
   const isOwnModel = api === LISTED || api.list?.kind === "rows";
   const content: Content = { text: "", numbers: [], precision: isOwnModel ? PREDICTIONS : SCORES };
   const choices = new Map<number, Content>();
@@ -66,7 +68,11 @@ export function* contentOf({ type, body }: Reading, api: Api): Generator<void, C
     }
   };
   if (isStreamType(type)) yield* readStream(body, type, readEvent);
-  else {
+  else if (jsonBytes !== undefined) {
+    const answer = withTensorData(body, jsonBytes);
+    yield;
+    addValue(content, answer ?? latin1(body), 0);
+  } else {
     const answer = body.length <= SHAPED_BYTES_MAX ? parseJson(body) : undefined;
     if (answer === undefined) return { ...content, text: utf8Text(body, 0, body.length) };
     if (api.generation) [answer].flat().forEach(readEvent);

@@ -32,6 +32,8 @@ export interface Reading {
   readonly body: Uint8Array;
   /** Its content type. */
   readonly type: string;
+  /** The length of its JSON, if binary tensors follow that. */
+  readonly jsonBytes?: number | undefined;
   /** The model and version that it names, or an empty text. */
   readonly named: string;
 }

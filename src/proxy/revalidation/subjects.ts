@@ -4,6 +4,7 @@ import { embeds } from "../apis/api.ts";
 import { spanAt } from "../apis/request_kind.ts";
 import { prefixOf } from "../keys/cache_key.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
+import { AccessChecks, UNCOMPARED } from "./access_checks.ts";
 import { AnswerChecks } from "./answer_checks.ts";
 import type { CheckedRequest, CheckParts } from "./check_parts.ts";
 import type { Checks } from "./checks.ts";
@@ -70,6 +71,7 @@ export function checksOf(
   modelMs: number,
   startedAtMs: number = parts.clock.nowMs(),
 ): Checks {
-  const Kind = embeds(request.api) ? VectorChecks : AnswerChecks;
+  const Comparing = embeds(request.api) ? VectorChecks : AnswerChecks;
+  const Kind = named === UNCOMPARED ? AccessChecks : Comparing;
   return new Kind(parts, request, scope, parameters, named, modelMs, startedAtMs);
 }

@@ -2,6 +2,7 @@
 // cannot retire the entries of another.
 import { createHash } from "node:crypto";
 import { remembered } from "../../bytes/memoized.ts";
+import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import { namesSample } from "../keys/hashed_headers.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 
@@ -10,12 +11,19 @@ export interface Scope {
   readonly words: readonly [number, number];
 }
 
+/** Google's APIs take their key in the query. */
+export const QUERY_KEY: RegExp = /[?&](?:api[-_]?)?key=[^&]*/i;
 const SCOPES_BYTES_MAX = 2 ** 20;
 const SCOPE_BYTES = 200;
 
 /** Whether a header that is part of the key may identify the client, or select its version. */
 export function mayIdentify([name]: Header): boolean {
   return name !== "content-type" && name !== "accept" && !namesSample(name);
+}
+
+/** Takes the headers of `HashedHeaders.withCredentials()`, which lack the cookies of load balancers. */
+export function hasCredential(url: string, headers: readonly Header[]): boolean {
+  return QUERY_KEY.test(url) || headers.some(([name]) => CREDENTIALS.test(name));
 }
 
 export class Scopes {
