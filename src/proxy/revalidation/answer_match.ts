@@ -6,6 +6,7 @@ import { utf8Text } from "../../runtime/byte_text.ts";
 import type { Api } from "../apis/api.ts";
 import { LISTED } from "../apis/api_table.ts";
 import { withTensorData } from "../apis/binary_tensors.ts";
+import { GeneratedContent } from "../apis/generated_content.ts";
 import { isObject, parseJson } from "../messages/json_spans.ts";
 import { EVENT_STREAM, isStreamType } from "../messages/stream_types.ts";
 import { SHAPED_BYTES_MAX } from "../resources/proxy_limits.ts";
@@ -33,13 +34,6 @@ const TEXT_DISTANCE = 1e9;
 const DEPTH_MAX = 32;
 const STEP_BYTES = 65_536;
 const TEXT_TYPE = /^$|^text\/|json|xml/i;
-/** The fields that hold generated text, the arguments of a tool call, and a token's score. */
-const TEXT_NAME =
-  /^(?:content|text|delta|response|generation|refusal|name|arguments|partial_json)$/;
-const ARGUMENTS_NAME = /^(?:arguments|args|input)$/;
-const SCORE_NAME = /^(?:logprob|token_logprobs|logProbability)$/;
-/** Reasoning varies more than its conclusion. The other fields repeat the request. */
-const UNCOMPARED_NAME = /reasoning|thinking|^(?:tools|instructions|generation_settings)$/;
 /** The fields that describe a call. A prediction may well be called `id`, `time` or `duration`. */
 const CALL_NAME = new RegExp(
   "^(?:(?:request|trace|correlation|inference|prediction)_?id|timestamp|latency(?:_?m?s)?|" +
@@ -56,15 +50,14 @@ export function isComparable({ type, body, jsonBytes }: Omit<Reading, "named">):
 export function* contentOf({ type, body, jsonBytes }: Reading, api: Api): Generator<void, Content> {
   const isOwnModel = api === LISTED || api.list?.kind === "rows";
   const content: Content = { text: "", numbers: [], precision: isOwnModel ? PREDICTIONS : SCORES };
-  const choices = new Map<number, Content>();
+  const choices = new Map<number, GeneratedContent>();
   const readEvent = (event: unknown): void => {
     if (!isObject(event)) return;
     const parts = event.choices ?? event.candidates ?? [event];
     for (const part of Array.isArray(parts) ? parts.filter(isObject) : []) {
       // The events of several choices are interleaved.
       const index = Number(part.index) || 0;
-      const choice = choices.getOrInsert(index, { ...content, numbers: [] });
-      addGenerated(choice, "", part, 0);
+      choices.getOrInsertComputed(index, () => new GeneratedContent()).read(part);
     }
   };
   if (isStreamType(type)) yield* readStream(body, type, readEvent);
@@ -120,19 +113,6 @@ function* readStream(
     if (hasEvents) parser.feed(end === body.length ? `${text}\n\n` : text);
     else for (const line of text.split("\n")) readEvent(parseJson(line));
     start = end;
-  }
-}
-
-/** Adds only the fields that are known to be generated, since providers put much else into each event. */
-function addGenerated(content: Content, name: string, value: unknown, depth: number): void {
-  if (depth > DEPTH_MAX || UNCOMPARED_NAME.test(name)) return;
-  if (typeof value === "string" && TEXT_NAME.test(name)) content.text += value;
-  else if (typeof value === "number" && SCORE_NAME.test(name)) content.numbers.push(value);
-  else if (Array.isArray(value)) {
-    for (const each of value) addGenerated(content, name, each, depth + 1);
-  } else if (isObject(value) && ARGUMENTS_NAME.test(name)) addValue(content, value, depth + 1);
-  else if (isObject(value) && value.thought !== true && !UNCOMPARED_NAME.test(`${value.type}`)) {
-    for (const field in value) addGenerated(content, field, value[field], depth + 1);
   }
 }
 
