@@ -7,6 +7,7 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { reportsError } from "../apis/answer_content.ts";
 import type { Api, JsonObject } from "../apis/api.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
+import { rejectsKey } from "../apis/rejected_key.ts";
 import { isObject, shortValue, wholeSpan } from "../messages/json_spans.ts";
 import { headerValue } from "../messages/proxy_headers.ts";
 import { AnswerCheck } from "../policy/answer_check.ts";
@@ -15,8 +16,6 @@ import { textOf } from "./recording_file.ts";
 
 /** The statuses that depend on the client's API key. */
 export const ACCOUNT_STATUSES: readonly number[] = [401, 402, 403];
-/** Gemini and xAI reject a key with status 400. */
-const REJECTED_KEY = /API_KEY_INVALID|"Incorrect API key provided/;
 /** Anthropic, OpenAI and Gemini report these with status 400. */
 const SPENT_CREDIT = new RegExp(
   "credit balance is too low|reached your specified (?:\\w+ )?API usage limits|" +
@@ -93,7 +92,7 @@ export class TransientCheck {
     const { status, headers, isCloseDelimited } = this.#head;
     if (status >= 400) {
       const text = textOf(body) ?? "";
-      if (REJECTED_KEY.test(text)) return "the API key was rejected";
+      if (rejectsKey(text)) return "the API key was rejected";
       if (SPENT_CREDIT.test(text)) return "the account has no credit";
       const type = headerValue(headers, "x-amzn-errortype") ?? "";
       return TRANSIENT_ERROR.test(type) ? `status ${status}` : null;

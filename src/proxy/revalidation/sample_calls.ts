@@ -1,6 +1,7 @@
 // The model calls in the background and for measuring noise. Their answers are only compared, so they
 // claim no keys, and their failures reach no client.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { REJECTED_KEY_STATUS } from "../apis/rejected_key.ts";
 import type { Bytes } from "../messages/body_source.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { CACHED_BYTES_MAX, PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
@@ -77,7 +78,8 @@ export class SampleCalls {
       onHead: (head) => {
         this.#head = head;
         this.isQuotaLow ||= isQuotaLow(head.headers);
-        if (head.status !== 200) end(null);
+        // Only its body shows refused_clients.ts whether such an error rejects the key.
+        if (head.status !== 200 && head.status !== REJECTED_KEY_STATUS) end(null);
       },
       onData: (piece) => {
         lengthBytes += piece.length;
@@ -87,7 +89,7 @@ export class SampleCalls {
         this.charge.add(2 * piece.length);
         pieces.push(new Uint8Array(piece));
       },
-      onEnd: () => end(joinBytes(pieces)),
+      onEnd: () => end(this.#head!.status === 200 ? joinBytes(pieces) : null),
       onFailure: () => end(null),
     });
     sweep.add(watcher);
