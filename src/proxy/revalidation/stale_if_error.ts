@@ -1,9 +1,12 @@
 // The failures of a check after which `stale-if-error` (RFC 5861) may serve its entries.
 import { ProxyError } from "../messages/proxy_error.ts";
 
-/** The proxy reports a failed connection as 502, and a timeout as 504. */
+/**
+ * The proxy reports a failed connection as 502, and a timeout as 504. Text Embeddings Inference
+ * reports a failure of its model as 424.
+ */
 export function isOutage(status: number): boolean {
-  return status === 408 || status === 429 || status >= 500;
+  return status === 408 || status === 424 || status === 429 || status >= 500;
 }
 
 /** Explains why a request fails although its answer is cached. */

@@ -18,18 +18,18 @@ for (const kind of KINDS) {
   const test = (title: string, run: () => Promise<void>): void =>
     Deno.test(`${title}, for ${kind.name}`, run);
 
-  test("stale-if-error covers a failed connection, 408, 429 and 5xx, and is counted", async () => {
+  test("stale-if-error covers a failed connection, 408, 424, 429 and 5xx, and is counted", async () => {
     using t = await Traffic.warm(kind, ALL);
     const count = async (): Promise<number> =>
       (await t.info()).matchAll(/,stale_hits=(\d+)/g).reduce((sum, [, n]) => sum + Number(n), 0);
     const before = await count();
     await t.pause(61);
-    for (const status of [0, 408, 429, 500, 504]) {
+    for (const status of [0, 408, 424, 429, 500, 504]) {
       t.model.status = status;
       assert.deepEqual((await t.ask([FIRST], STALE)).weights, [1]);
       assert.match(t.last.cacheStatus, /^mayfly; hit; detail=stale-if-error; key=/);
     }
-    assert.deepEqual([await count() - before, t.calls.length], [5, 5]);
+    assert.deepEqual([await count() - before, t.calls.length], [6, 6]);
     for (const status of [400, 404, 422, 403, 401]) {
       t.model.status = status;
       assert.equal((await t.ask([FIRST], STALE)).status, status);
