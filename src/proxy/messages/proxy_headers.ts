@@ -26,7 +26,7 @@ const NOT_FORWARDED: ReadonlySet<string> = new Set([
   "host",
 ]);
 const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
-const NOT_STORED = /^(?:date|age|set-cookie|retry-after(?:-ms)?)$|rate-?limit/;
+const NOT_STORED = /^(?:date|age|set-cookie|retry-after(?:-ms)?)$|rate-?limit|^anthropic-priority-/;
 /** Matches the headers that an edit of the body makes wrong. */
 export const DIGEST_HEADER = /^(?:etag|content-md5|(?:content-|repr-)?digest)$/;
 const TOKENS_SAVED = "mayfly-tokens-saved";

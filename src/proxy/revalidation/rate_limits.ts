@@ -3,12 +3,13 @@ import { type Header, headerValue } from "../messages/proxy_headers.ts";
 
 /** The names of a limit and of its remainder. */
 const HEADER_PAIRS: readonly (readonly [string, string])[] = [
-  ...["requests", "tokens"].map((unit) =>
+  ...["requests", "tokens", "project-tokens"].map((unit) =>
     [`x-ratelimit-limit-${unit}`, `x-ratelimit-remaining-${unit}`] as const
   ),
-  ...["requests", "tokens", "input-tokens", "output-tokens"].map((unit) =>
-    [`anthropic-ratelimit-${unit}-limit`, `anthropic-ratelimit-${unit}-remaining`] as const
-  ),
+  ...[
+    ...["requests", "tokens", "input-tokens", "output-tokens"].map((unit) => `ratelimit-${unit}`),
+    ...["priority-input-tokens", "priority-output-tokens"],
+  ].map((name) => [`anthropic-${name}-limit`, `anthropic-${name}-remaining`] as const),
 ];
 
 /** Whether an answer says that more than a tenth of a rate limit is used. */

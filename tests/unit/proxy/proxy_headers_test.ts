@@ -4,7 +4,18 @@ import {
   forwardedHeaders,
   type Header,
   offeredEncodings,
+  storedHeaders,
 } from "../../../src/proxy/messages/proxy_headers.ts";
+
+Deno.test("storedHeaders() leaves out the limits of a project and of a priority tier", () => {
+  const own: Header = ["anthropic-organization-id", "1"];
+  const limits: Header[] = [
+    ["anthropic-priority-input-tokens-remaining", "1"],
+    ["anthropic-priority-output-tokens-reset", "1"],
+    ["x-ratelimit-remaining-project-tokens", "1"],
+  ];
+  assert.deepEqual(storedHeaders([own, ...limits]), [own]);
+});
 
 Deno.test("offeredEncodings() returns those of gzip and br that the client accepts", () => {
   const cases: Record<string, string[][]> = {

@@ -140,6 +140,10 @@ Deno.test("an audit shares the call for new inputs, and gets none of its own", a
 Deno.test("audits pause once a tenth of a rate limit is used, but the oldest input goes along", async () => {
   const names = [
     ["x-ratelimit-limit-tokens", "x-ratelimit-remaining-tokens"],
+    ["x-ratelimit-limit-project-tokens", "x-ratelimit-remaining-project-tokens"],
+    ...["input", "output"].map((unit) =>
+      ["limit", "remaining"].map((part) => `anthropic-priority-${unit}-tokens-${part}`)
+    ),
     ...["requests", "tokens", "input-tokens", "output-tokens"].map((unit) =>
       ["limit", "remaining"].map((part) => `anthropic-ratelimit-${unit}-${part}`)
     ),
