@@ -4,7 +4,8 @@
 // one where a family also has members that carry an identity, such as `x-forwarded-user`,
 // `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
 //
-// `IGNORED` lists the headers that are left out, and `AFFINITY_COOKIES` the cookies.
+// `IGNORED` lists the headers that are left out, `AFFINITY_COOKIES` the cookies, and `TRACER_MEMBERS`
+// the members of `baggage` and `tracestate`.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import { shortLived } from "../../runtime/short_lived.ts";
@@ -16,13 +17,13 @@ export const SAMPLE_HEADER = "x-sample";
 /** Inspect's random ID of a request. Nothing else tells the epochs of a sampled evaluation apart. */
 export const INSPECT_HEADER: string = "x-irid";
 
-/** What the first version of the keys left out. */
-const FIRST_IGNORED = `baggage cache-control sentry-trace traceparent tracestate user-agent via
+/** What the first version of the keys left out, in addition to the headers of `TRACER_MEMBERS`. */
+const FIRST_IGNORED = `cache-control sentry-trace traceparent user-agent via
   x-client-request-id x-forwarded-for x-request-id x-stainless-*`;
 
 /** The headers that trace a request, or tell its client's address and its way. */
 const TRACING = [
-  `baggage sentry-trace traceparent tracestate via x-client-request-id x-forwarded-for x-request-id`,
+  `sentry-trace traceparent via x-client-request-id x-forwarded-for x-request-id`,
   // Request IDs and timings of nginx, HAProxy, Kong, Heroku and Varnish
   `request-id correlation-id x-correlation-id x-trace-id x-span-id x-unique-id x-request-start
    x-queue-start x-kong-request-id kong-request-id connect-time total-route-time x-varnish`,
@@ -58,17 +59,29 @@ const IGNORED = `${TRACING} ${OF_CLIENTS}`;
 
 /** The cookies with which load balancers pin a client to a server, and CDNs detect bots. */
 const AFFINITY_COOKIES = matcherOf(
-  `AWSALB AWSALBCORS AWSALBTG AWSALBTGCORS AWSALBAPP-* AWSELB AWSELBCORS GCLB GCILB ARRAffinity
+  `AWSALB AWSALBCORS AWSALBAPP-* AWSELB AWSELBCORS GCLB GCILB ARRAffinity
    ARRAffinitySameSite ApplicationGatewayAffinity ApplicationGatewayAffinityCORS ASLBSA ASLBSACORS
    INGRESSCOOKIE SERVERID ROUTEID srv_id BIGipServer* heroku-session-affinity __cflb __cf_bm
    _cfuvid __cfruid ak_bmsc bm_sv bm_sz _abck`,
 );
+/** The name of the cookies with which AWS pins a client to a target group, such as a preview's. */
+const TARGET_GROUP: string = "awsalbtg";
+const TARGET_GROUP_COOKIES: RegExp = matcherOf("AWSALBTG AWSALBTGCORS");
+/** The members that tracers add to these lists. A gateway may route by any other. */
+const TRACER_MEMBERS: ReadonlyMap<string, RegExp> = new Map([
+  ["baggage", matcherOf("sentry-* langsmith-* langfuse_* braintrust.parent")],
+  // OpenTelemetry, Datadog, Elastic, Instana, SolarWinds, Azure, Sentry, New Relic and Dynatrace
+  ["tracestate", matcherOf("ot dd es in sw az sentry *@nr *@dt")],
+]);
 /** The parameters of `Forwarded`, except `host`, which may select a tenant. */
 const FORWARDED_HOP = /^(?:for|by|proto)=/i;
 
 /** For headers that are partly hashed: returns that part of a value. */
-const HASHED_PARTS = new Map<string, (value: string, kept: readonly string[]) => string>([
-  ["cookie", (value, kept) => keptItems(value, /; */, (item) => isAffinity(nameOf(item), kept))],
+const HASHED_PARTS = new Map<string, (value: string, selection: HashedHeaders) => string>([
+  ["cookie", (value, it) => keptItems(value, /; */, (item) => it.omitsCookie(nameOf(item)))],
+  ...TRACER_MEMBERS.keys().map((name) =>
+    [name, (value: string) => routingMembers(name, value)] as const
+  ),
   ["forwarded", (value) => keptItems(value, /[;,] */, (item) => FORWARDED_HOP.test(item))],
   // `fetch` sends these values if a request has none.
   ["accept", (value) => value === "*/*" ? "" : value],
@@ -79,6 +92,7 @@ const HASHED_PARTS = new Map<string, (value: string, kept: readonly string[]) =>
 export class HashedHeaders {
   readonly #isIgnored: (name: string) => boolean;
   readonly #wasIgnored: (name: string) => boolean;
+  readonly #ignoresTargetGroup: boolean;
   /** Whether the key leaves out a tracing or address header, without the user having asked for it. */
   readonly omitsTracing: (name: string) => boolean;
 
@@ -92,7 +106,8 @@ export class HashedHeaders {
     };
     this.#isIgnored = test(IGNORED);
     this.#wasIgnored = test(FIRST_IGNORED);
-    const isTracing = test(`${TRACING} forwarded`);
+    this.#ignoresTargetGroup = setting.split(" ").includes(TARGET_GROUP);
+    const isTracing = test(`${TRACING} forwarded baggage tracestate`);
     const isChosen = test("");
     this.omitsTracing = shortLived((name: string) => isTracing(name) && !isChosen(name));
   }
@@ -103,6 +118,12 @@ export class HashedHeaders {
   /** Returns those of `of()`, and the credentials that the setting keeps out of the key. */
   readonly withCredentials = remembered(this.#withCredentials.bind(this));
   readonly ofFirstKeys = remembered(this.#ofFirstKeys.bind(this));
+
+  omitsCookie(name: string): boolean {
+    const isListed: boolean = AFFINITY_COOKIES.test(name) ||
+      this.#ignoresTargetGroup && TARGET_GROUP_COOKIES.test(name);
+    return isListed && !this.kept.includes(name.toLowerCase());
+  }
 
   #of(headers: readonly Header[]): Header[] {
     return this.#withDirectives(headers)
@@ -115,7 +136,7 @@ export class HashedHeaders {
       if (this.#isIgnored(header[0])) continue;
       const part = this.kept.includes(header[0])
         ? undefined
-        : HASHED_PARTS.get(header[0])?.(header[1], this.kept);
+        : HASHED_PARTS.get(header[0])?.(header[1], this);
       if (part !== "") hashed.push(part === undefined ? header : [header[0], part]);
     }
     return hashed;
@@ -127,7 +148,11 @@ export class HashedHeaders {
   }
 
   #ofFirstKeys(headers: readonly Header[]): Header[] {
-    return headers.filter(([name]) => !this.#wasIgnored(name));
+    return headers.filter(([name, value]) => {
+      const onlyTraces: boolean = TRACER_MEMBERS.has(name) && !this.kept.includes(name) &&
+        routingMembers(name, value) === "";
+      return !onlyTraces && !this.#wasIgnored(name);
+    });
   }
 }
 
@@ -136,8 +161,11 @@ export function namesSample(name: string): boolean {
   return name === SAMPLE_HEADER || name === INSPECT_HEADER;
 }
 
-function isAffinity(cookie: string, kept: readonly string[]): boolean {
-  return AFFINITY_COOKIES.test(cookie) && !kept.includes(cookie.toLowerCase());
+/** Returns a list of `TRACER_MEMBERS` without those members. */
+function routingMembers(header: string, list: string): string {
+  const ofTracers: RegExp = TRACER_MEMBERS.get(header)!;
+  return list.split(",").map((member) => member.trim())
+    .filter((member) => member !== "" && !ofTracers.test(member.split("=", 1)[0])).join();
 }
 
 /** Whether a wildcard such as `x-*` leaves the header in the key. */
@@ -145,7 +173,7 @@ function needsExactName(name: string): boolean {
   return name === SAMPLE_HEADER || CREDENTIALS.test(name);
 }
 
-/** Compiles a list of names, each of which may end in `*`. */
+/** Compiles a list of names, in which `*` stands for any text. */
 function matcherOf(names: string): RegExp {
   const patterns = names.trim().replaceAll(".", "\\.").replaceAll("*", ".*").split(/\s+/);
   return new RegExp(`^(?:${patterns.join("|")})$`);

@@ -302,7 +302,7 @@ Deno.test("an answer that varies is not shared with a request that has waited fo
   using s = serving(exchange);
   s.headers.push(["vary", "baggage"]);
   s.delayMs = 100;
-  const outcomes: Promise<string>[] = ["a", "b"].map((baggage) =>
+  const outcomes: Promise<string>[] = ["sentry-a=1", "sentry-a=2"].map((baggage) =>
     s.start(exchange[1], { baggage })
   );
   await s.wait(1);
