@@ -45,3 +45,19 @@ export const PASSWORD_EXCHANGES: typeof SECRET_EXCHANGES = [
   ["/jobs", { note: fakeKey(4) }, { state: "queued" }],
   ["/jobs", { note: fakeKey(4) }, { state: "done" }],
 ];
+
+/**
+ * The exchanges that a server of 8a1f8a7 (0.12.0) recorded in tests/fixtures/recordings-8a1f8a7, with
+ * `SHORT_KEY` as their bearer token, and with `baggage`. It masked no secrets in YAML, and no field `token`.
+ */
+export const NAMED_EXCHANGES: typeof SECRET_EXCHANGES = [
+  [CHAT, chat("password: fake1pass"), { role: "admin" }],
+  [CHAT, chat("password: fake2pass"), { role: "guest" }],
+  [CHAT, chat(`secret = fake3pass\nIs ${fakeKey(1)} valid?`), { isValid: true }],
+  [CHAT, chat(`secret = fake3pass\nIs ${fakeKey(2)} valid?`), { isValid: false }],
+  [CHAT, chat(`app_secret: v1:${fakeKey(3)}:eu\npwd: fake4pass`), { isPartlyMasked: true }],
+  [CHAT, chat("Use fake5Token1234", { token: "fake5Token1234" }), { token: "fake5Token1234" }],
+  [CHAT, chat("a", { headers: { a: `Bearer ${SHORT_KEY}`, b: "c" } }), { headerCount: 2 }],
+  [CHAT, chat("Vote", { temperature: 1 }), { vote: 1 }],
+  [CHAT, chat("Rate passphrase: fake6pass", { temperature: 1 }), { rating: 1 }],
+];
