@@ -74,7 +74,7 @@ const CLIENT_TOOLS = new RegExp(
 );
 const ONLINE = /:online(?::|$)/;
 /** Where the servers on listed paths expect a temperature. */
-const LISTED_TEMPERATURES: readonly FieldPath[] = [
+export const LISTED_TEMPERATURES: readonly FieldPath[] = [
   "temperature",
   "options.temperature",
   "parameters.temperature",

@@ -1,7 +1,9 @@
 // Decides whether equal requests get one answer, or their own answers in sequence.
 import type { RoutedRequest } from "../admission/request_router.ts";
+import type { FieldPath } from "../apis/api.ts";
+import { APIS } from "../apis/api_table.ts";
 import { DISGUISED, OTHER_INFERENCE } from "../apis/endpoints.ts";
-import { isFilled, type ParsedBody, valueAt } from "../apis/request_kind.ts";
+import { isFilled, LISTED_TEMPERATURES, type ParsedBody, valueAt } from "../apis/request_kind.ts";
 import { pathTree, visitFields } from "../keys/body_edits.ts";
 import { type Span, typeOf } from "../messages/json_spans.ts";
 
@@ -10,6 +12,18 @@ const FURTHER_INFERENCE = /(?:\/responses\/compact|\/interactions|:(?:raw|stream
 const STATE_FIELDS: readonly string[] = ["conversation", "conversation_id", "thread", "container"];
 /** Where OpenAI's tools name a container that exists already. */
 const TOOL_CONTAINERS = pathTree(["tools.container", "tools.environment.container_id"]);
+
+/** All spellings count, because some routes are in no API's row. The last is of Gemini's interactions. */
+const TEMPERATURES: ReadonlySet<FieldPath> = new Set([
+  ...APIS.flatMap(({ generation }) => generation?.temperature ?? []),
+  ...LISTED_TEMPERATURES,
+  "generation_config.temperature",
+]);
+
+/** Whether a body names a temperature above 0. A form has it as text. */
+export function asksForSample(request: ParsedBody): boolean {
+  return TEMPERATURES.values().some((path) => Number(valueAt(request, path)) > 0);
+}
 
 /** Whether a request asks a model. All other requests get their answers in sequence. */
 export function asksModel({ target, endpoints }: RoutedRequest, path: string): boolean {

@@ -14,8 +14,10 @@ export interface ClientRequest extends RoutedRequest {
 export interface KnownRequest extends ClientRequest {
   readonly matched: MatchedRequest;
   readonly isInference: boolean;
-  /** Whether equal requests get their own answers, in order. */
+  /** Whether equal requests get their own answers in order, because these depend on the server's state. */
   readonly isSequenced: boolean;
+  /** Whether they get their own answers only because the model draws each at random. */
+  readonly isSampled: boolean;
 }
 
 const TITLE_LENGTH_MAX = 200;

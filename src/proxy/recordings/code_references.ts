@@ -14,9 +14,13 @@ const SHORT_HUMPS: RegExp = /(?:[A-Z]{1,3}[a-z]{1,2}){4}/;
 const CREDENTIAL_WORD: RegExp = /key|token|secret|password|credential|auth|env|config|settings/i;
 const VARIABLE_ENDING: RegExp = /[a-z\d](?:Key|Token)$|_(?:key|token|KEY|TOKEN)$/;
 
+export function beginsWithPlaceholder(text: string): boolean {
+  return PLACEHOLDER.test(text);
+}
+
 /** Whether a text begins with code. */
 export function beginsWithCode(text: string): boolean {
-  if (PLACEHOLDER.test(text)) return true;
+  if (beginsWithPlaceholder(text)) return true;
   const [, path = "", bracket] = PATH.exec(text) ?? [];
   const names: string[] = path.split(".");
   if (!names.every((name) => NAME.test(name) && !SHORT_HUMPS.test(name))) return false;

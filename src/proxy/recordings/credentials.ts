@@ -4,7 +4,7 @@
 // only where they cannot be a model's input.
 import { createHash } from "node:crypto";
 import type { Header } from "../messages/proxy_headers.ts";
-import { MASK, mayBeRandom, randomTextIn } from "./secret_formats.ts";
+import { MASK, mayBeRandom } from "./secret_formats.ts";
 
 /** The endings of names that mean a credential. All names are compared without case, `_` and `-`. */
 const CREDENTIAL_NAME = new RegExp(
@@ -29,8 +29,6 @@ const DATA_FIELD = new RegExp(
 const FUNCTION_KEY = /^code=.{32}/;
 /** The names of logins that are suspect outside a connection, whatever their value. */
 const SUSPECT_NAME = /(?:password|passwd|passphrase|secrets?|^token|^headers)$/;
-/** The start of a JSON string that is not empty, and is no member's name. */
-const STRING_VALUE = /(?:^|":|\[)"(?!")([^"\\]{0,64})/;
 const API_KEY_HEADER = /^(?:authorization|(?:x-(?:goog-)?)?api-key)$/;
 const SECRET_HEADER = /auth|key|token|secret|pass|cookie|credential/;
 /** Those of them that hold a credential for certain, besides the names of `fieldRole()`. */
@@ -42,7 +40,6 @@ const SECRET_LENGTH_MIN: number = 12;
 const SECRET_WORD = /[\w.~+/-]{12,512}/g;
 const SECRETS_MAX = 256;
 const STRING_MEMBER: RegExp = /"([\w-]{1,64})": ?"((?:[^"\s\\]|\\\/){12,8192})"/g;
-const NAME_LENGTH_MAX = 64;
 /** What resembles a key although it is not masked. Quotes are escaped as in a file. */
 const SUSPECT_FORMAT = new RegExp(
   [
@@ -62,6 +59,16 @@ export function fieldRole(name: string, isInConnection: boolean): FieldRole {
   return isInConnection || CONNECTION_FIELD.test(folded) ? "connection" : "other";
 }
 
+/** Which strings of a field may be secrets: all, those of its headers, or only the random ones. */
+export type Suspicion = "all" | "headers" | "random";
+
+/** Takes the name of a field that is not left out. */
+export function suspicionOf(name: string): Suspicion | null {
+  const folded: string = foldedName(name);
+  if (SUSPECT_NAME.test(folded)) return folded === "headers" ? "headers" : "all";
+  return LOGIN_NAME.test(folded) ? "random" : null;
+}
+
 /** Returns the tokens that a JSON answer issues. It must not be a model's, whose fields are data. */
 export function issuedTokens(json: string): string[] {
   const isIssued = ([, name, value]: RegExpExecArray): boolean =>
@@ -76,8 +83,6 @@ export class Credentials {
   readonly secrets: Set<string> = new Set();
   /** The credentials that are too short for that. */
   readonly placeholders: Set<string> = new Set();
-  /** The places of texts that may be credentials, but are written because they may also be data. */
-  readonly #suspects = new Map<string, string>();
   /** The other words of what is left out, which may be names. */
   readonly #words = new Set<string>();
 
@@ -94,31 +99,6 @@ export class Credentials {
     const keys = this.headers
       .filter(([name, value]) => API_KEY_HEADER.test(name) && !value.startsWith("AWS4-"));
     return createHash("sha256").update(keys.join("\n")).digest("base64").slice(0, 11);
-  }
-
-  /** Looks at a field that is not left out. `json` is its value. */
-  inspectField(name: string, json: string): void {
-    const folded = foldedName(name);
-    // Such a string is masked.
-    if (/password$/i.test(name) && json.startsWith('"')) return;
-    const isSuspect = SUSPECT_NAME.test(folded);
-    if (!isSuspect && !LOGIN_NAME.test(folded)) return;
-    const text = isSuspect ? STRING_VALUE.exec(json)?.[1] : randomTextIn(json);
-    this.#suspect(text, `the field ${JSON.stringify(name.slice(-NAME_LENGTH_MAX))}`);
-  }
-
-  /** Looks at the URL of a connection, which may have a secret in its path. */
-  inspectUrl(url: string): void {
-    this.#suspect(randomTextIn(url.replace(/^\w+:\/\/[^/?]*/, "")), "the URL of a server");
-  }
-
-  /** Returns where the text of the written request may have a credential, or null. */
-  suspectIn(text: string): string | null {
-    return this.#suspects.entries().find(([suspect]) => text.includes(suspect))?.[1] ?? null;
-  }
-
-  #suspect(text: string | undefined, place: string): void {
-    if (text !== undefined && this.#suspects.size < SECRETS_MAX) this.#suspects.set(text, place);
   }
 
   /** Remembers a value that has been left out, in case the prompt or the answer repeats it. */

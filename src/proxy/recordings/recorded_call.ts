@@ -14,12 +14,15 @@ import { ABANDONED_AFTER_MS, DEPARTURE_MS_MAX } from "../resources/proxy_limits.
 import type { Swept } from "../resources/sweep.ts";
 import type { AnswerHead, AnswerSink, Exchange, UpstreamRequest } from "../upstream/upstream.ts";
 import type { TransientCheck } from "./transient_answers.ts";
+import { differingNames, type UnmatchedHeaders } from "./unmatched_headers.ts";
 
 type Parts = Pick<ProxyParts, "upstream" | "budget" | "sweep" | "graceMs">;
 
 export interface WholeAnswer {
   readonly head: AnswerHead;
   readonly body: Bytes;
+  /** Whether a client has got at least its header. */
+  readonly isDelivered: boolean;
 }
 
 /** A whole answer, or why there is none to record. The status is 0 if no header has arrived. */
@@ -32,6 +35,7 @@ export interface RecordingPlan {
   readonly answerBytesMax: number;
   /** An answer that no client has seen must not take a place in a sequence. */
   readonly isSequenced: boolean;
+  readonly unmatchedHeaders: UnmatchedHeaders;
   checkFor(head: AnswerHead): TransientCheck;
   /** Returns a function that changes a JSON body, which is then held back until it is whole. */
   rewriterFor(head: AnswerHead): Rewriter | null;
@@ -57,6 +61,7 @@ export class RecordedCall implements AnswerSink, Swept {
   #rewrite: Rewriter | null = null;
   #checksAtMs = 0;
   #isSettled = false;
+  #isDelivered = false;
   #heardAtMs: number;
   #leftAtMs = 0;
 
@@ -76,8 +81,19 @@ export class RecordedCall implements AnswerSink, Swept {
     return this.#buffer.readerCount > 0;
   }
 
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  /** Whether its client has left before the answer, so that a request with these headers may be the retry. */
+  awaitsRetry(headers: UnmatchedHeaders): boolean {
+    return !this.hasClients && !this.#isDelivered &&
+      differingNames(this.#plan.unmatchedHeaders, headers).length === 0;
+  }
+
   async follow(client: Presence): Promise<ProxyAnswer> {
     const body = this.#buffer.addReader();
+    this.#isDelivered ||= this.#head !== null;
     try {
       const { status, headers } = await new Promise<AnswerHead>((resolve, reject) => {
         client.onLeft = shortLived(() => reject(ProxyError.departed()));
@@ -101,6 +117,7 @@ export class RecordedCall implements AnswerSink, Swept {
 
   onHead(head: AnswerHead): void {
     this.#head = head;
+    this.#isDelivered = this.hasClients;
     this.#check = this.#plan.checkFor(head);
     this.#rewrite = this.#plan.rewriterFor(head);
     this.#heardAtMs = this.#parts.sweep.nowMs();
@@ -128,7 +145,7 @@ export class RecordedCall implements AnswerSink, Swept {
     this.#release();
     const body = this.#buffer.bytes;
     const failure = this.#isSettled ? null : this.#check!.ofBody(body);
-    if (failure === null) this.#settle({ head: this.#head!, body });
+    if (failure === null) this.#settle({ head: this.#head!, body, isDelivered: this.#isDelivered });
     else this.#fail(failure);
     this.#buffer.finish("end");
   }

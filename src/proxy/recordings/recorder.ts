@@ -2,9 +2,9 @@
 //
 // With `--proxy-record` a request without a file goes upstream and gets one. `--proxy-rerecord` does
 // the same, but uses only the files of its own run. With `--proxy-replay` the request is a miss.
-// An inference request gets its first answer, unless it names state on the server, or that answer is
-// from this run and was for other headers. Other equal requests get their answers in sequence. One
-// worker serves all requests, so they need no shared counter.
+// An inference request gets its first answer, unless it names state on the server or a temperature
+// above 0, or that answer is from this run and was for other headers. Other equal requests get their
+// answers in sequence. One worker serves all requests, so they need no shared counter.
 import type { Config } from "../../config/config.ts";
 import type { SummaryMessage } from "../../process/worker_messages.ts";
 import { withProxyLocation } from "../admission/client_answers.ts";
@@ -133,22 +133,24 @@ export class Recorder {
     const matched = this.#matcher.match({ ...received, url }, body, this.#writer.issued);
     const isInference = asksModel(request, report.path);
     report.model = matched.kind.model;
-    return { ...request, matched, isInference, isSequenced: !isInference || matched.namesState };
+    const isSequenced = !isInference || matched.namesState;
+    const isSampled = !isSequenced && matched.asksForSample;
+    return { ...request, matched, isInference, isSequenced, isSampled };
   }
 
   async #answer(request: KnownRequest, body: Bytes): Promise<ProxyAnswer> {
-    const { matched, isSequenced, report, client } = request;
+    const { matched, report, client } = request;
     const key = callKeyOf(request);
     const folder = this.#folder;
     const inputCount = matched.kind.inputs?.length ?? 1;
-    const index = isSequenced ? folder.answersTo(matched).findIndex(({ isUsed }) => !isUsed) : 0;
+    const index = isNumbered(request) ? folder.answersTo(matched).findIndex(isUnused) : 0;
     if (!folder.isCertain(matched, index)) await folder.scanned;
     for (;;) {
-      if (this.#calls.has(key)) await this.#calls.get(key)!.get(0)?.endIfHung();
+      if (this.#calls.has(key) && !request.isSequenced) {
+        await Promise.all(this.#calls.get(key)!.values().map((call) => call.endIfHung()));
+      }
       folder.claim(matched);
-      const files = folder.answersTo(matched);
-      const last = this.#isReplay ? files.at(-1) : undefined;
-      const file = isSequenced ? files.find(({ isUsed }) => !isUsed) ?? last : files.at(0);
+      const file = this.#nextFile(request);
       if (file !== undefined && !this.#needsOwnAnswer(request, file)) {
         const sizeBytes = folder.sizeBytes(file);
         if (sizeBytes !== null) return await this.#replay(request, file, sizeBytes, inputCount);
@@ -162,10 +164,10 @@ export class Recorder {
         );
       }
       if (client.hasLeft) throw ProxyError.departed();
-      const running = isSequenced ? undefined : this.#calls.get(key)?.get(0);
+      const running = this.#sharedCall(request);
       const answer = await (running ?? this.#call(request, body)).follow(client);
       // That call may have had another API key in its query. It is still shared if its answer is being recorded.
-      const hasEnded = running !== undefined && this.#calls.get(key)?.get(0) !== running;
+      const hasEnded = running?.isSettled;
       if (hasEnded && ACCOUNT_STATUSES.includes(answer.status) && "close" in answer.body) {
         answer.body.close();
         continue;
@@ -181,6 +183,23 @@ export class Recorder {
       });
       return this.#forClient(request, answer);
     }
+  }
+
+  #nextFile(request: KnownRequest): RecordingFile | undefined {
+    const files = this.#folder.answersTo(request.matched);
+    if (!isNumbered(request)) return files.at(0);
+    const unused = files.find((file) => isUnused(file) && !this.#needsOwnAnswer(request, file));
+    if (request.isSequenced) return unused ?? (this.#isReplay ? files.at(-1) : undefined);
+    if (this.#mayCall(request)) return unused;
+    // The samples are repeated in turn.
+    return files.find(({ useCount }) => useCount === files.at(-1)!.useCount);
+  }
+
+  /** Returns the running call whose answer a request may get. */
+  #sharedCall(request: KnownRequest): RecordedCall | undefined {
+    const calls = this.#calls.get(callKeyOf(request));
+    if (!request.isSampled) return calls?.get(0);
+    return calls?.values().find((call) => call.awaitsRetry(request.matched.unmatchedHeaders));
   }
 
   /** Answers a request whose body could not be read whole. */
@@ -225,13 +244,13 @@ export class Recorder {
   ): Promise<ProxyAnswer> {
     const { budget } = this.#parts;
     const { charge, report, target } = request;
-    const wasUsed = file.isUsed;
+    const wasUsed = !isUnused(file);
     const reservedBytes = Math.min(sizeBytes, budget.bytesMax);
-    file.isUsed = true;
+    file.useCount++;
     if (budget.isContended) await budget.output.inTurn(sizeBytes, () => {});
     while (sizeBytes > BLOCK_BYTES && !await charge.reserve(reservedBytes, true)) {
       if (!request.client.hasLeft) continue;
-      file.isUsed = wasUsed;
+      file.useCount--;
       throw ProxyError.departed();
     }
     const answer = this.#folder.read(file).response;
@@ -261,7 +280,7 @@ export class Recorder {
     // A file without a number is the first of its sequence.
     const taken = this.#folder.answersTo(matched).map(({ sequence }) => Math.max(1, sequence));
     const highest = [...taken, ...calls.keys()].reduce((a, b) => Math.max(a, b), 0);
-    const sequence = isSequenced ? highest + 1 : 0;
+    const sequence = isNumbered(request) ? highest + 1 : 0;
     const isUnrepeatable = isSequenced ? target.method !== "GET" : kind.bypass === "stateful";
     const links = this.#linksFor(request);
     const usesOwnId = () => this.#advisor.usesOwnId(request);
@@ -271,6 +290,7 @@ export class Recorder {
       body,
       answerBytesMax: kind.api.list ? BATCH_ANSWER_BYTES_MAX : CACHED_BYTES_MAX,
       isSequenced,
+      unmatchedHeaders: matched.unmatchedHeaders,
       checkFor: (head) =>
         new TransientCheck({ api: kind.api, isInference, isSequenced, usesOwnId }, head),
       rewriterFor: (head) =>
@@ -313,7 +333,17 @@ export class Recorder {
 }
 
 /** Equal requests share the numbers of a sequence, but a call only if all their headers are equal. */
-function callKeyOf({ matched, isSequenced }: KnownRequest): string {
+function callKeyOf(request: KnownRequest): string {
+  const { matched } = request;
   const key = `${matched.key} ${matched.digests}`;
-  return isSequenced ? key : `${key} ${matched.unmatchedHeaders}`;
+  return isNumbered(request) ? key : `${key} ${matched.unmatchedHeaders}`;
+}
+
+/** Whether each of several equal requests has a file of its own. */
+function isNumbered({ isSequenced, isSampled }: KnownRequest): boolean {
+  return isSequenced || isSampled;
+}
+
+function isUnused({ useCount }: RecordingFile): boolean {
+  return useCount === 0;
 }

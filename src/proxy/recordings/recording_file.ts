@@ -10,7 +10,7 @@
 // A URL in an answer that leads back to the proxy has the origin `http://proxy.invalid`.
 //
 // `sequence` orders the answers to equal requests. An inference request has none, unless it changes
-// state. A file without one counts as the first.
+// state or names a temperature above 0. A file without one counts as the first.
 //
 // `replaces` is optional, and keeps tests from getting each other's IDs. If one of three equal
 // requests is recorded again, its file replaces all three and has `"replaces": 3`. The next run
@@ -40,7 +40,7 @@ export interface RecordedAnswer {
 }
 
 export interface Recording {
-  /** The rank among the answers to equal requests, from 1. It is 0 for an inference request. */
+  /** The rank among the answers to equal requests, from 1. It is 0 if all get the same answer. */
   readonly sequence: number;
   /** The length of the sequence that this one has replaced, if its answers issue IDs, or else 0. */
   readonly replaces: number;

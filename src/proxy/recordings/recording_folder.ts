@@ -22,7 +22,7 @@ import { claim, type FileSecrets, fileSecrets, filesFor } from "./secret_rivals.
 import type { UnmatchedHeaders } from "./unmatched_headers.ts";
 
 export interface RecordingFile {
-  /** Both change if a file of this run gets its digests. */
+  /** Both change if the file gets its digests or masks. */
   name: string;
   path: string;
   key: string;
@@ -36,7 +36,8 @@ export interface RecordingFile {
   isScanned: boolean;
   /** Null before the scan, and if the file is damaged. */
   sketch: Sketch | null;
-  isUsed: boolean;
+  /** The number of requests that have got its answer in this run. */
+  useCount: number;
   /** The digest of its request's API key if this run has written the file, or else null. */
   account: string | null;
   /** Likewise the headers of its request that took no part in matching. */
@@ -148,6 +149,7 @@ export class RecordingFolder {
   write(
     request: MatchedRequest,
     recording: Omit<Recording, "digests">,
+    useCount: number = 1,
   ): { path: string; text: string } {
     const { key, exactKey, credentials: { account } } = request;
     const digests = this.#separate(request);
@@ -161,7 +163,7 @@ export class RecordingFolder {
       account,
       unmatchedHeaders: request.unmatchedHeaders,
       isScanned: true,
-      isUsed: true,
+      useCount,
     });
     this.#forget(key, older);
     this.#byKey.getOrInsert(key, []).push(file);
@@ -202,23 +204,32 @@ export class RecordingFolder {
 
   /** Returns the digests for a request's new file, and adds theirs to this run's files with its key. */
   #separate(request: MatchedRequest): Digests {
-    const earlier = this.answersTo(request).at(0);
-    if (earlier !== undefined) return earlier.secrets.written;
+    const earlier = this.answersTo(request);
+    const inClear = earlier.filter(({ exactKey, clearKey }) => clearKey !== exactKey);
+    if (earlier.length > 0 && inClear.length === 0) return earlier[0].secrets.written;
     const rivals = this.#rivalsOf(request);
     const digests = separating(request.digests, rivals.map(({ secrets }) => secrets));
+    // The files of a sequence must show the same of their secrets, or one would hide the others.
+    for (const file of inClear) this.#rewrite(file, digests, request.digests);
     const anonymous = rivals.filter(({ secrets }) => secrets.isAnonymous);
     // A file of an earlier run may be this request's, although another has got it first.
     if (anonymous.some(({ account }) => account === null)) return digests;
     for (const file of anonymous) {
       const { known } = file.secrets;
       const own = digests.map(({ length }, index) => known[index].slice(0, length));
-      const recording = { ...this.read(file), digests: own };
-      const name = this.#save(file.key, recording, formatRecording(recording));
-      if (name !== file.name) rmSync(file.path, { force: true });
-      const secrets = { ...fileSecrets(own, []), known, isClaimed: true };
-      Object.assign(file, { name, path: join(this.path, name), secrets });
+      this.#rewrite(file, own, known);
     }
     return digests;
+  }
+
+  /** Saves a file with today's masks in its request, and with these digests. */
+  #rewrite(file: RecordingFile, digests: Digests, known: Digests): void {
+    const old = this.read(file);
+    const recording = { ...old, request: this.#match(old).written, digests };
+    const name = this.#save(file.key, recording, formatRecording(recording));
+    if (name !== file.name) rmSync(file.path, { force: true });
+    const secrets = { ...fileSecrets(digests, []), known, isClaimed: true };
+    Object.assign(file, { name, path: join(this.path, name), secrets, clearKey: file.exactKey });
   }
 
   /** Returns the files whose requests differ from this one only in masked text. */
@@ -263,7 +274,7 @@ export class RecordingFolder {
       replaces: 0,
       isScanned: false,
       sketch: null,
-      isUsed: false,
+      useCount: 0,
       account: null,
       unmatchedHeaders: null,
     };

@@ -73,7 +73,7 @@ export class RecordingWriter {
         } else if (first !== undefined) {
           if (!this.#isRecordedIn(first, answer)) advisor.onOtherAnswer(request, first);
           onRecorded();
-        } else if (this.#write(request, sequence, answer)) onRecorded();
+        } else if (this.#write(request, sequence, answer, outcome.isDelivered)) onRecorded();
       }
     };
   }
@@ -89,8 +89,8 @@ export class RecordingWriter {
 
   /** Returns null for binary data with a secret, since a change could break its checksums. */
   #masked(request: KnownRequest, answer: RecordedAnswer): RecordedAnswer | null {
-    const { written, kind, credentials } = request.matched;
-    const mask = request.matched.mask.forAnswer(written.text, credentials.placeholders);
+    const { written, kind } = request.matched;
+    const mask = request.matched.mask.forAnswer(written.text);
     const text = textOf(answer.body);
     if (text === null && mask.hasKnownSecret(latin1(answer.body))) return null;
     let { body } = answer;
@@ -127,27 +127,30 @@ export class RecordingWriter {
   }
 
   /** Returns false if the file could not be written. */
-  #write(request: KnownRequest, sequence: number, response: RecordedAnswer): boolean {
+  #write(
+    request: KnownRequest,
+    sequence: number,
+    response: RecordedAnswer,
+    isDelivered: boolean,
+  ): boolean {
     const { folder, summary, advisor, log, budget } = this.#parts;
     const { matched } = request;
     const { status, body } = response;
     const ids = newIds(matched.written, response);
-    const replaces = sequence > 0 && ids.length > 0 ? folder.replacedCount(matched) : 0;
+    const replaces = request.isSequenced && ids.length > 0 ? folder.replacedCount(matched) : 0;
     let text: string;
     let path: string;
     try {
       const recording = { sequence, replaces, request: matched.written, response };
-      ({ path, text } = folder.write(matched, recording));
+      ({ path, text } = folder.write(matched, recording, Number(isDelivered)));
     } catch (error) {
       const reason = `cannot write to ${folder.path}: ${reasonOf(error)}`;
       summary.hasFailed = true;
       summary.addProblem(`not recorded: ${titleOf(request)}: ${reason}`);
       return false;
     }
-    const suspect = matched.credentials.suspectIn(matched.written.text);
-    if (suspect !== null || matched.credentials.appearIn(text)) {
-      const place = suspect === null ? "" : ` in ${suspect}`;
-      log.warn(`${path} seems to hold a credential${place}: check it before you commit it`);
+    if (matched.credentials.appearIn(text)) {
+      log.warn(`${path} seems to hold a credential: check it before you commit it`);
     }
     if (status >= 400 && !advisor.onError(request, status, textOf(body) ?? "", [path])) {
       log.inform(`recorded status ${status} in ${path}; delete it to try again`);

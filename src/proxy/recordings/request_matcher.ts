@@ -19,12 +19,13 @@ import { type Edit, membersOf, wholeSpan } from "../messages/json_spans.ts";
 import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
 import { FIELDS_MAX } from "../resources/proxy_limits.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
-import { namesState } from "./answer_order.ts";
+import { asksForSample, namesState } from "./answer_order.ts";
 import { Credentials } from "./credentials.ts";
 import type { RecordedRequest } from "./recording_file.ts";
+import { RequestMask } from "./request_mask.ts";
 import { BOUNDARY, requestText } from "./request_text.ts";
 import { type Digests, digestsOf } from "./secret_digests.ts";
-import { findFormerSecrets, secretFinder } from "./secret_formats.ts";
+import { findFormerSecrets } from "./secret_formats.ts";
 import { SecretMask, withoutWords } from "./secret_mask.ts";
 import { type UnmatchedHeaders, unmatchedHeaders } from "./unmatched_headers.ts";
 
@@ -71,6 +72,8 @@ interface RequestKeys {
   readonly kind: RequestKind;
   /** Whether the body names state on the server, even in an ignored field. */
   readonly namesState: boolean;
+  /** Whether it names a temperature above 0. */
+  readonly asksForSample: boolean;
   /** Whether it asks for text at temperature 0. */
   readonly isGreedy: boolean;
 }
@@ -82,7 +85,7 @@ export interface MatchedRequest extends RequestKeys {
   readonly digests: Digests;
   readonly credentials: Credentials;
   /** It knows the secrets that the request has. */
-  readonly mask: SecretMask;
+  readonly mask: RequestMask;
   readonly unmatchedHeaders: UnmatchedHeaders;
   /** Returns the other forms in which the request may have been recorded. */
   alternatives(): MatchedRequest[];
@@ -123,7 +126,7 @@ export class RequestMatcher {
     });
     const { placeholders } = credentials;
     const known = new Set([...credentials.secrets, ...issued]);
-    const mask = new SecretMask(known, secretFinder("request", placeholders));
+    const mask = new RequestMask(known, placeholders);
     const masked = this.#masked(clear, (text) => mask.apply(text));
     const digestsIn = ({ compared: { url, text } }: RequestKeys): Digests =>
       digestsOf(
@@ -155,7 +158,7 @@ export class RequestMatcher {
   ): RequestKeys[] {
     // The scan of a folder applies today's masks to each file.
     const asScanned = (mask: SecretMask | null): RequestKeys =>
-      this.#masked(clear, (text) => new SecretMask([]).apply(mask?.apply(text) ?? text));
+      this.#masked(clear, (text) => new RequestMask().apply(mask?.apply(text) ?? text));
     const former = asScanned(new SecretMask(known, findFormerSecrets));
     return [
       // The API key may be a word of the prompt, or be in clear in an earlier release's file.
@@ -168,11 +171,11 @@ export class RequestMatcher {
   }
 
   #masked(keys: RequestKeys, mask: (text: string) => string): RequestKeys {
-    const { written, namesState } = keys;
+    const { written, namesState, asksForSample } = keys;
     const text = mask(written.text);
     const url = mask(written.url);
     if (text === written.text && url === written.url) return keys;
-    return { ...this.#keysOf({ ...written, url, text }), namesState };
+    return { ...this.#keysOf({ ...written, url, text }), namesState, asksForSample };
   }
 
   #keysOf(request: RecordedRequest): RequestKeys {
@@ -204,7 +207,15 @@ export class RequestMatcher {
     const keys = { key, exactKey, textKey };
     const { generation } = kind.api;
     const isGreedy = generation !== undefined && hasZeroTemperature(parsed, generation);
-    return { written, compared, ...keys, kind, namesState: namesState(parsed), isGreedy };
+    return {
+      written,
+      compared,
+      ...keys,
+      kind,
+      namesState: namesState(parsed),
+      asksForSample: asksForSample(parsed),
+      isGreedy,
+    };
   }
 
   /** Returns the headers of an answer that are written. */

@@ -88,11 +88,7 @@ function jsonText(bytes: Buffer, credentials: Credentials): string | null {
     const members = membersOf(bytes, span, ITEMS_MAX)?.flatMap((member) => {
       const role = fieldRole(member.name, isInConnection), name = JSON.stringify(member.name);
       if (role === "data") return `${name}:${compact(bytes, member)}`;
-      if (role !== "credential") {
-        const text = value(member, role !== "other", depth + 1);
-        credentials.inspectField(member.name, text);
-        return `${name}:${text}`;
-      }
+      if (role !== "credential") return `${name}:${value(member, role !== "other", depth + 1)}`;
       credentials.add(compact(bytes, member).replace(/"[\w-]+":/g, ""));
       return [];
     });
@@ -105,10 +101,7 @@ function jsonText(bytes: Buffer, credentials: Credentials): string | null {
       return container(span, isInConnection, depth) ?? withoutNamedSecrets(compact(bytes, span));
     }
     const text = compact(bytes, span), isUrl = isInConnection && /^"\w+:\/\/\S+$/.test(text);
-    if (!isUrl) return text;
-    const url = credentials.stripUrl(text.slice(1, -1));
-    credentials.inspectUrl(url);
-    return `"${url}"`;
+    return isUrl ? `"${credentials.stripUrl(text.slice(1, -1))}"` : text;
   };
   return container(wholeSpan(bytes), false, 0);
 }

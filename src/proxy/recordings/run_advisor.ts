@@ -24,6 +24,9 @@ export class RunAdvisor {
   /** The `textKey` of the first request with ignored text that each key has answered. */
   readonly #firstTexts = new Map<string, string>();
 
+  /** Whether a replay has chosen among several samples. */
+  #hasChosenSample: boolean = false;
+
   constructor(folder: RecordingFolder, summary: RunSummary, isReplay: boolean) {
     this.#folder = folder;
     this.#summary = summary;
@@ -53,6 +56,7 @@ export class RunAdvisor {
     if (isSequenced || !this.#isReplay) {
       this.#ids.add(matched, newIds(matched.written, answer), file.account, true);
     }
+    this.#hasChosenSample ||= request.isSampled && this.#folder.answersTo(matched).length > 1;
     if (wasUsed && isInference && isSequenced) {
       this.#summary.addWarning(
         `${file.path} was repeated, although its request changes state: ${RERECORD_ADVICE}`,
@@ -88,7 +92,8 @@ export class RunAdvisor {
     const isNamed = headerValue(matched.written.headers, SAMPLE_HEADER) !== undefined;
     // Any session serves any upload.
     const startsUpload = headerValue(matched.written.headers, "x-goog-upload-command") === "start";
-    if (sequence > 1 && ids.length > 0 && issuers.length === 0 && !isNamed && !startsUpload) {
+    const isOrdered = isSequenced && sequence > 1;
+    if (isOrdered && ids.length > 0 && issuers.length === 0 && !isNamed && !startsUpload) {
       this.#summary.addWarning(
         `equal requests to ${titleOf(request)} get their IDs in order, so tests that share them ` +
           `replay only in this order: ${SAMPLE_ADVICE}`,
@@ -134,10 +139,12 @@ export class RunAdvisor {
   /** Returns an addition to the explanation of a miss, which may be empty. */
   missHint({ matched }: KnownRequest): string {
     const isShared = ({ key }: Issuer) => this.#folder.filesOfKey(key).length > 1;
-    return this.#ids.issuersOf(matched).some(isShared)
-      ? "; it may have got another test's ID, because equal requests get their answers in order: " +
-        `${SAMPLE_ADVICE}, and record again`
-      : "";
+    const hasSharedId: boolean = this.#ids.issuersOf(matched).some(isShared);
+    if (!hasSharedId && !this.#hasChosenSample) return "";
+    return `; it may have got another test's ${
+      hasSharedId ? "ID" : "sample"
+    }, because equal requests ` +
+      `get their answers in order: ${SAMPLE_ADVICE}, and record again`;
   }
 
   #pathsOf(issuers: readonly Issuer[], first: readonly string[]): string {

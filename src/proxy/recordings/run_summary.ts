@@ -83,7 +83,9 @@ export class RunSummary {
     }
     // Such a run is of a few tests, so the other files are not known to be unused.
     const isReplacing = this.#mode === "rerecord";
-    const unused = isReplacing ? [] : [...folder.files].filter(({ isUsed }) => !isUsed);
+    const unused = isReplacing
+      ? []
+      : [...folder.files].filter(({ useCount, account }) => useCount === 0 && account === null);
     const replaced = [...folder.replacedPaths];
     const lines: SummaryMessage["lines"] = [
       ...replaced.map((path) => `replaced: ${path}`),

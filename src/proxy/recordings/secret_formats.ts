@@ -2,7 +2,7 @@
 // MCP servers.
 //
 // The texts are usually JSON, and may have JSON inside their strings, so a quote may be escaped any
-// number of times. What looks like a secret but may be a name is left to a warning.
+// number of times.
 // A repetition with a minimum needs a maximum too, or a long text overflows the stack of V8's matcher.
 import type { Span } from "../messages/json_spans.ts";
 import { beginsWithCode } from "./code_references.ts";
@@ -133,7 +133,7 @@ export const findFormerSecrets: SecretFinder = outsideMedia((text) =>
   tokensIn(text, [...KEY_FORMATS, [NAMED_TOKEN, isRandom]])
 );
 
-function outsideMedia(find: SecretFinder): SecretFinder {
+export function outsideMedia(find: SecretFinder): SecretFinder {
   return (text) => {
     const spans: SecretSpan[][] = [];
     const search = (from: number, to: number): SecretSpan[] =>
@@ -173,7 +173,7 @@ function shortKeyFormats(keys: readonly string[]): Format[] {
 }
 
 /** Whether a text is too plain to be masked wherever it occurs. */
-function mayBeWord(text: string, lengthMin: number = 8): boolean {
+export function mayBeWord(text: string, lengthMin: number = 8): boolean {
   if (text.length < lengthMin || !/[a-z]/i.test(text)) return true;
   return !/\d/.test(text) && !mayBeRandom(text);
 }

@@ -14,7 +14,12 @@ export interface FileSecrets {
 }
 
 /** `found` are the digests of the request in a file, which has masks instead of most secrets. */
-export function fileSecrets(written: Digests, found: Digests): FileSecrets {
+export function fileSecrets(given: Digests, found: Digests): FileSecrets {
+  const written: string[] = [...given];
+  // The file's own digests count only the masks that it was written with.
+  for (const [index, digest] of found.entries()) {
+    if (digest !== MASK_DIGEST && index < written.length) written.splice(index, 0, "");
+  }
   const known: string[] = found.map((digest, index) =>
     digest === MASK_DIGEST ? written[index] ?? "" : digest
   );

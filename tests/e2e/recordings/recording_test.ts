@@ -22,13 +22,14 @@ const inParallel = <Each>(length: number, run: (i: number) => Promise<Each>) =>
 
 Deno.test("equal inference requests get the first answer of their sample", async () => {
   await using runs = await RecordingRuns.start();
+  const body = chat("a", { temperature: undefined, stream: true });
   runs.model.eventMs = 20;
   const suite = async (proxy: ProxyClient) => {
     const answers = await inParallel(
       40,
-      (i) => proxy.post(CHAT, SAMPLED, { "x-sample": `${i % 2}` }),
+      (i) => proxy.post(CHAT, body, { "x-sample": `${i % 2}` }),
     );
-    answers.push(await proxy.post(CHAT, SAMPLED, { "x-sample": "0", "cache-control": "no-cache" }));
+    answers.push(await proxy.post(CHAT, body, { "x-sample": "0", "cache-control": "no-cache" }));
     await proxy.untilIdle();
     return answers.map(({ text }) => text);
   };

@@ -82,17 +82,6 @@ Deno.test("a retry does not share a stream that has reported an overload", async
   assert.equal((await runs.run("replay", suite)).result, result);
 });
 
-Deno.test("a file with a suspect field is named, and the log does not repeat its value", async () => {
-  await using runs = await RecordingRuns.start();
-  const { log } = await runs.run("record", async (proxy) => {
-    await proxy.post(CHAT, chat("a", { passphrase: "hunter2" }));
-    await proxy.post(CHAT, chat("What is my password?"));
-  });
-  const [path] = runs.pathsWith("hunter2");
-  assert.ok(log.includes(`${path} seems to hold a credential in the field "passphrase"`), log);
-  assert.equal(log.match(/hunter2|seems to hold/g)!.length, 1);
-});
-
 Deno.test("--proxy-ignore-text applies to existing files, and reports two that it makes equal", async () => {
   await using runs = await RecordingRuns.start();
   runs.model.behave = (call) => sendJson(call, call.number);

@@ -13,12 +13,12 @@ Deno.test("a recorded run masks credentials, warns of a suspect, and replays", a
   const options = { flags: ["--workers", "1"] };
   const { result, log } = await runs.run("record", async (proxy) => {
     const { text } = await proxy.post(CHAT, STREAM, HEADERS);
-    await proxy.post("/login", { db_passphrase: "Xq7-suspect-9ZkLm24PwRt" });
+    await proxy.post("/login", { db_passphrase: "SECRET", note: "sk-suspect-but-only-words" });
     runs.model.behave = (call) => sendJson(call, SECRET);
     await proxy.post("/echo", {}, HEADERS);
     return text;
   }, options);
-  assert.deepEqual(runs.pathsWith(SECRET), []);
+  assert.deepEqual(runs.pathsWith("SECRET"), []);
   assert.ok(log.includes(`${runs.pathsWith("suspect")[0]} seems to hold a credential`), log);
   assert.equal(log.match(/SECRET|seems to hold/g)?.length, 1, log);
   assert.match(result, /\[DONE\]/);

@@ -11,6 +11,7 @@ import {
   fakeKey,
   GATEWAY_KEY,
   mcpRequest,
+  NAMED_EXCHANGES,
   PASSWORD_EXCHANGES,
   SECRET_EXCHANGES,
   SHORT_KEY,
@@ -59,6 +60,8 @@ Deno.test("tests that differ in passwords or keys get their own answers, and lea
     [CHAT, chat(`MASTER_KEY=${SHORT_KEY}\nDB_PASSWORD=fake${n}pass\nURL=db://a:fake${n}@h`)],
     [CHAT, chat(`Review: apiKey = process.env.S${n}_API_KEY`)],
     ["/login", { password: `fake${n}` }],
+    [CHAT, chat(`db:\n  password: fake${n}pass`)],
+    [CHAT, chat("a", { passphrase: `fake${n}` })],
   ]);
   const ask = (proxy: ProxyClient, [path, body]: [string, object]): Promise<string> =>
     proxy.post(path, body, bearer(SHORT_KEY)).then(({ text }) => text);
@@ -72,7 +75,7 @@ Deno.test("tests that differ in passwords or keys get their own answers, and lea
     return await all;
   });
   assert.deepEqual([runs.pathsWith("fake"), runs.paths().length], [[], requests.length]);
-  assert.equal(runs.pathsWith('"digests"').length, 6);
+  assert.equal(runs.pathsWith('"digests"').length, 10);
   assert.doesNotMatch(log, /WARNING/);
   const replayed = await runs.run("replay", async (proxy) => {
     assert.match(await ask(proxy, ["/login", { password: "fake3" }]), /only in masked text/);
@@ -147,6 +150,32 @@ Deno.test("a folder of 7136592 replays unchanged", async () => {
     assert.doesNotMatch(log, /WARNING/);
   }
   assert.deepEqual([runs.paths(), runs.model.callCount], [released, 0]);
+});
+
+Deno.test("a folder of 8a1f8a7 replays unchanged, and its samples can be continued", async () => {
+  await using runs = await RecordingRuns.start();
+  cpSync(`${ROOT}tests/fixtures/recordings-8a1f8a7`, runs.dir, { recursive: true });
+  const released: string[] = runs.paths();
+  const headers: object = { ...bearer(SHORT_KEY), baggage: "a=b" };
+  for (const [mode, rounds] of [["replay", 2], ["record", 1]] as const) {
+    const { log } = await runs.run(mode, async (proxy) => {
+      for (const [path, body, answer] of Array(rounds).fill(NAMED_EXCHANGES).flat()) {
+        assert.equal((await proxy.post(path, body, headers)).text, JSON.stringify(answer));
+      }
+    });
+    assert.doesNotMatch(log, /WARNING/);
+  }
+  assert.deepEqual([runs.paths(), runs.model.callCount], [released, 0]);
+  runs.model.behave = (call) => sendJson(call, { rating: 2 });
+  const [path, body] = NAMED_EXCHANGES.at(-1)!;
+  for (const mode of ["record", "record", "replay"] as const) {
+    await runs.run(mode, async (proxy) => {
+      for (const rating of [1, 2]) {
+        assert.deepEqual(JSON.parse((await proxy.post(path, body, headers)).text), { rating });
+      }
+    });
+  }
+  assert.deepEqual([runs.pathsWith("fake6"), runs.model.callCount], [[], 1]);
 });
 
 Deno.test("within a run, a request with another header gets an answer of its own", async () => {

@@ -248,32 +248,18 @@ Deno.test("credentials are neither written nor matched", () => {
   ]]);
 });
 
-Deno.test("a field or URL that may be a credential is written and matched, but is suspect", () => {
-  const mcp = (url: string) => ({
-    tools: [{ type: "mcp", server_url: `https://h.example${url}` }],
-  });
-  const suspectOf = ({ credentials, written }: MatchedRequest) =>
-    credentials.suspectIn(written.text);
-  const cases: [object, string | null][] = [
-    [{ run: { password: "ignored" } }, null],
-    [{ password: ["hunter2"] }, 'the field "password"'],
-    [{ password: "a" }, null],
-    [{ token: "abc" }, 'the field "token"'],
-    [{ headers: { "X-Sesame": "abc" } }, 'the field "headers"'],
-    [{ extra_body: { db_passwd: "a" } }, 'the field "db_passwd"'],
-    [{ key: "f00dfeed1234abcd" }, 'the field "key"'],
-    [mcp("/s/NmQwZjFhYzctZmFrZSwZmFr/mcp"), null],
-    [{ data_sources: [{ endpoint: "https://h.example/NmQwZjFhYzctZmFr" }] }, "the URL of a server"],
-    [mcp("/v1/deployments/text-embedding-ada-002/documentation"), null],
-    [{ password: "", token: 7, key: "request-1", eos_token: "<|end_of_text|>" }, null],
-    [{ messages: [{ password: "a" }], response_format: { properties: { token: {} } } }, null],
-    [{ api_key: "left out", tools: [{ headers: { a: "left out" } }] }, null],
+Deno.test("a field that may be a credential is masked, but still tells requests apart", () => {
+  const requests: ((secret: string) => MatchedRequest)[] = [
+    (token) => match({ token }),
+    (s) => match({ prompt: `password: ${s}` }),
+    (s) => form("b", ["passwd", s]),
+    (token) => form("b", ["file", `{}\n${JSON.stringify({ body: { token } })}\n`]),
   ];
-  for (const [body, suspect] of cases) {
-    assert.equal(suspectOf(match(body)), suspect, JSON.stringify(body));
+  for (const request of requests) {
+    const [a, b] = ["fake1pw", "fake2pw"].map(request);
+    assert.deepEqual(a.written, b.written);
+    assert.notDeepEqual(a.digests, b.digests);
   }
-  assert.notEqual(match({ passwd: "a" }).key, match({ passwd: "b" }).key);
-  assert.equal(suspectOf(form("b", ["passwd", "a"])), 'the field "passwd"');
 });
 
 Deno.test("a file seems to hold a credential if a text resembles one", () => {
