@@ -60,6 +60,8 @@ export function claim(secrets: FileSecrets, digests: Digests): void {
 
 /** API keys are not matched, even where an earlier release has written one in clear. */
 function fitsBesidesOwnKey(digests: Digests, { written, known, isClaimed }: FileSecrets): boolean {
-  const others: string[] = known.map((it, index) => digests[index] === MASK_DIGEST ? "" : it);
-  return !isClaimed && written.length === 0 && fits(digests, others);
+  const others: string[] = known.map((it, index) =>
+    digests[index] === MASK_DIGEST ? written[index] ?? "" : it
+  );
+  return !isClaimed && fits(digests, others);
 }

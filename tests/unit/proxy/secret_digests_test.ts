@@ -6,6 +6,7 @@ import {
   RequestMatcher,
 } from "../../../src/proxy/recordings/request_matcher.ts";
 import { MASK } from "../../../src/proxy/recordings/secret_formats.ts";
+import { fileSecrets, filesFor } from "../../../src/proxy/recordings/secret_rivals.ts";
 import { NO_MATCHING_FLAGS } from "../../support/proxy/matching_flags.ts";
 import { fakeKey } from "../../support/proxy/secret_exchanges.ts";
 import fc from "../../support/seeded_fast_check.ts";
@@ -50,6 +51,15 @@ function lengthsIn(dir: string): string[] {
     return `${digests.map(({ length }: string) => length)}`;
   }).sort();
 }
+
+Deno.test("a file with digests answers its request, although it has that request's key in clear", () => {
+  const headers: [string, string][] = [["authorization", "Bearer sk-1fake"]];
+  const head = { method: "POST", url: "/a", headers };
+  const { digests: found } = matcher.match({ ...head, headers: [] }, `pwd: sk-1fake ${MASK}`);
+  const requests = [1, 2].map((it) => matcher.match(head, `pwd: sk-1fake ${fakeKey(it)}`).digests);
+  const files = requests.map(([, key]) => ({ secrets: fileSecrets([key.slice(0, 2)], found) }));
+  assert.deepEqual(requests.map((it) => filesFor(files, it, true)), files.map((it) => [it]));
+});
 
 Deno.test("a lone file has no digest, and answers any secret in a replay", async () => {
   using data = new DataDirectory();
