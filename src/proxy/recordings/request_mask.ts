@@ -8,15 +8,12 @@ import { SuspectFields } from "./suspect_fields.ts";
 
 const findByForm: SecretFinder = secretFinder("request");
 const findByName: SecretFinder = outsideMedia(namedSecretsIn);
+const findAll: SecretFinder = (text) => findByName(text).concat(findByForm(text));
 
 export class RequestMask {
   readonly #known: readonly string[];
   readonly #byForm: SecretMask;
-  /** A new mask may uncover a secret of a known form. */
-  readonly #byName: SecretMask = new SecretMask(
-    [],
-    (text) => findByName(text).concat(findByForm(text)),
-  );
+  readonly #byName: SecretMask = new SecretMask([], findByName);
   readonly #fields: SuspectFields = new SuspectFields((secret) => this.#byName.learn(secret));
 
   /** `shortKeys` are the request's credentials that may be words. */
@@ -26,7 +23,10 @@ export class RequestMask {
   }
 
   apply(text: string): string {
-    return this.#byName.apply(this.#fields.mask(this.#byForm.apply(text)));
+    const first: string = this.#byForm.apply(text);
+    const second: string = this.#byName.apply(this.#fields.mask(first));
+    // A new mask may uncover a secret of a known form.
+    return second === first ? first : new SecretMask([], findAll).apply(second);
   }
 
   /** Returns the mask for the answer to a request whose masked text is `request`. */
