@@ -4,7 +4,7 @@ import { TOOLS } from "./config/subcommands.ts";
 import { isTerminal, writeStderr, writeStdout } from "./process/host.ts";
 import { bindLibc, revokeFfi } from "./runtime/libc.ts";
 import { EXIT_ENVIRONMENT } from "./process/supervisor.ts";
-import { oldDenoError } from "./startup/deno_version.ts";
+import { oldDenoError } from "./runtime/deno_version.ts";
 import { exitOnUncaughtError, refuse } from "./startup/process_exit.ts";
 import { serve, type ThreadEntry } from "./startup/serve.ts";
 import { prepareExit, terminateAtExit } from "./startup/traced_exit.ts";

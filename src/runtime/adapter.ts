@@ -6,7 +6,7 @@ import type { ConnectionServer, RequestHandlers } from "./http_handlers.ts";
 import type { RuntimeLink, WakeUpSources } from "./io/runtime_link.ts";
 
 export interface RuntimeAdapter {
-  /** The runtime and its version, such as `Node.js 26.14.0`. */
+  /** The runtime and its version, such as `Node.js 26.15.1`. */
   readonly name: string;
   /** False for a version that is newer than any on which the tests have run. */
   readonly isTestedVersion: boolean;

@@ -3,7 +3,7 @@
 import { statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { oldDenoError } from "../../src/startup/deno_version.ts";
+import { oldDenoError } from "../../src/runtime/deno_version.ts";
 import { isRuntimeUnavailable, writeCompiledExecutable } from "./compiled_executable.ts";
 import { ROOT } from "./runtime_flags.ts";
 import { writeSelfExtractingFile } from "./self_extracting_file.ts";

@@ -37,13 +37,15 @@ function denoCommand({ flags }) {
   return [require(DENO_INSTALLER).runInstall(), ...flags];
 }
 
-/** @param {{ versionMin: string, flags: string[], permissionFlags: string[], environmentFlag: string, adapter: string }} node */
-function nodeCommand({ versionMin, flags, permissionFlags, environmentFlag, adapter }) {
+/** @param {{ versionMin: string, remedy: string, flags: string[], permissionFlags: string[], environmentFlag: string, adapter: string }} node */
+function nodeCommand({ versionMin, remedy, flags, permissionFlags, environmentFlag, adapter }) {
   // An older version would fail on the flags, before the adapter could check it.
   const version = process.versions.node;
   if (version.localeCompare(versionMin, "en", { numeric: true }) < 0) {
-    const remedy = process.env.MAYFLY_RUNTIME ? "" : ", or the optional package deno";
-    throw new Error(`Node.js ${version} is too old, ${versionMin} or later is needed${remedy}`);
+    const alternative = process.env.MAYFLY_RUNTIME ? "" : ", or the optional package deno";
+    throw new Error(
+      `Node.js ${version} is too old, ${versionMin} or later is needed${alternative}. ${remedy}`,
+    );
   }
   const canUsePermissions = process.platform === "linux" && isBuiltin("node:ffi");
   const hidesVariables = process.allowedNodeEnvironmentFlags.has(environmentFlag.split("=")[0]);

@@ -2,7 +2,7 @@
 
 import { cpSync, rmSync } from "node:fs";
 import { ENVIRONMENT_FLAG } from "../../src/runtime/node/environment_access.ts";
-import { NODE_VERSION_MIN } from "../../src/runtime/node/node_version.ts";
+import { NODE_VERSION_MIN, OLD_NODE_REMEDY } from "../../src/runtime/node/node_version.ts";
 import { NODE_FLAGS, NODE_PERMISSION_FLAGS } from "./node_runtime.ts";
 import { denoRunArguments, ROOT } from "./runtime_flags.ts";
 import { ADAPTER_ENTRY, currentBundle } from "./server_bundle.ts";
@@ -18,6 +18,7 @@ const runtimes = {
   deno: { flags: denoRunArguments() },
   node: {
     versionMin: NODE_VERSION_MIN,
+    remedy: OLD_NODE_REMEDY,
     flags: NODE_FLAGS,
     permissionFlags: NODE_PERMISSION_FLAGS,
     environmentFlag: ENVIRONMENT_FLAG,

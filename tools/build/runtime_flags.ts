@@ -8,16 +8,16 @@ export const ROOT: string = fileURLToPath(new URL("../../", import.meta.url));
 
 /**
  * V8 counts the store's reserved addresses against twice the heap limit, and beyond that collects after
- * every few megabytes. These flags raise only that multiple: the first makes V8 read the second. Deno 2.7
- * does not count the addresses, and may lack the flags.
+ * every few megabytes. These flags raise only that multiple: the first makes V8 read the second.
  */
-const GLOBAL_LIMIT_FLAGS: readonly string[] = Deno.version.deno.startsWith("2.7.")
-  ? []
-  : ["--enforce-global-heap-limit", "--maximum-global-heap-limit-factor=65536"];
+const GLOBAL_LIMIT_FLAGS: readonly string[] = [
+  "--enforce-global-heap-limit",
+  "--maximum-global-heap-limit-factor=65536",
+];
 
 /**
  * V8 shrinks the heap of a quiet thread twice in a row, although the second time frees only 0.3 MB.
- * It also waits 30 s after a start, when clients have arrived. An older V8 may lack these flags.
+ * It also waits 30 s after a start, when clients have arrived.
  */
 const MEMORY_REDUCER_FLAGS: readonly string[] = [
   "--memory-reducer-gc-count=1",
@@ -50,7 +50,7 @@ const COMMON_V8_FLAGS: readonly string[] = [
 export const V8_FLAGS: readonly string[] = [
   ...COMMON_V8_FLAGS,
   ...GLOBAL_LIMIT_FLAGS,
-  ...parseInt(Deno.version.v8) < 15 ? [] : MEMORY_REDUCER_FLAGS,
+  ...MEMORY_REDUCER_FLAGS,
 ];
 /**
  * The V8 of Node.js 26 lacks GLOBAL_LIMIT_FLAGS. It collects once in each thread that opens a

@@ -2,7 +2,7 @@
 // As a program, it prints the arguments of `deno run` that end with that module. With `--command`, it
 // prints the whole command of the tasks `serve` and `mayfly`, which run the source if it fails.
 
-import { oldDenoError } from "../../src/startup/deno_version.ts";
+import { oldDenoError } from "../../src/runtime/deno_version.ts";
 import { findNode, nodeCommand, selectedRuntime } from "./node_runtime.ts";
 import { IGNORE_ENV_ARGUMENT, ROOT, V8_ARGUMENT } from "./runtime_flags.ts";
 import { currentBundle } from "./server_bundle.ts";

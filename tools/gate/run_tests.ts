@@ -36,6 +36,7 @@
 //   nightly workflow runs `test` this way.
 // - MAYFLY_BENCH_TOY=1 runs a benchmark at toy size.
 
+import { oldDenoError } from "../../src/runtime/deno_version.ts";
 import { parseSeed, SEED_VARIABLE } from "./seed_variable.ts";
 import { type GateArguments, readGateArguments } from "./gate_arguments.ts";
 import { GateReport, shortName } from "./gate_report.ts";
@@ -177,6 +178,8 @@ async function main(): Promise<never> {
   const otherBackends = findOtherBackends();
   let steps: Step[];
   try {
+    const tooOld = oldDenoError(Deno.version.deno, options.mode);
+    if (tooOld !== null) throw new Error(tooOld);
     parseSeed(Deno.env.get(SEED_VARIABLE));
     steps = gateSteps({ ...options, otherBackends }, findTestFiles(ROOT), times);
   } catch (error) {

@@ -1,6 +1,6 @@
 // `Deno.connect()`, over TCP or a Unix socket.
 import net from "node:net";
-import { raceAddresses } from "../address_race.ts";
+import { raceAddresses } from "./address_race.ts";
 import { NodeConn, tcpConn } from "./conn.ts";
 import { denoError } from "./errors.ts";
 import { lookUpAddresses } from "./shared_lookups.ts";

@@ -2,19 +2,18 @@
 import os from "node:os";
 import process from "node:process";
 import { isMainThread } from "node:worker_threads";
+import { TESTED_VERSION } from "../deno_version.ts";
 import { ffiProblem, processFunction } from "./ffi.ts";
 import { NodeFile } from "./file.ts";
 import { dispatchUnload } from "./global_scope.ts";
 
-/** The version of Deno whose API the adapter implements. */
-const API_VERSION = "2.9.6";
 const SYSTEM_NAMES: Readonly<Record<string, string>> = { win32: "windows", sunos: "solaris" };
 const ARCHITECTURE_NAMES: Readonly<Record<string, string>> = { x64: "x86_64", arm64: "aarch64" };
 
 export const PROCESS_MEMBERS = {
   args: process.argv.slice(2),
   pid: process.pid,
-  version: { deno: API_VERSION },
+  version: { deno: TESTED_VERSION },
   build: {
     os: (SYSTEM_NAMES[process.platform] ?? process.platform) as typeof Deno.build.os,
     arch: (ARCHITECTURE_NAMES[process.arch] ?? process.arch) as typeof Deno.build.arch,

@@ -1,8 +1,8 @@
 // Tells the end of a request's body from a cancellation over HTTP/2.
 //
-// Deno ends the body of a stream that was reset as if it were complete: 2.9.6 for the codes CANCEL
-// and NO_ERROR, and 2.9.10 for NO_ERROR. A declared length reveals that. Without one, the only sign
-// is the request's signal, whose abort is then still queued in the runtime's scheduler.
+// Deno ends the body of a stream that was reset with NO_ERROR as if it were complete. A declared
+// length reveals that. Without one, the only sign is the request's signal, whose abort is then
+// still queued in the runtime's scheduler.
 import { headerOf } from "../../runtime/request_parts.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { LoopTurns } from "../loop_turns.ts";

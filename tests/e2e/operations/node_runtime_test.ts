@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import { findNode } from "../../../tools/build/node_runtime.ts";
 import { checkoutEntry } from "../../../tools/build/server_entry.ts";
 import { O_NONBLOCK } from "../../../src/runtime/libc.ts";
-import { NODE_VERSION_MIN } from "../../../src/runtime/node/node_version.ts";
+import { NODE_VERSION_MIN, OLD_NODE_REMEDY } from "../../../src/runtime/node/node_version.ts";
 import { needsAll, needsLinux, needsNodeRuntime } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
@@ -68,7 +68,10 @@ Deno.test("the task refuses an old or missing Node.js and an unknown runtime", N
   Deno.writeTextFileSync(`${folder.path}/node`, "#!/bin/sh\necho 24.1.0 false false\n", {
     mode: 0o755,
   });
-  assert.deepEqual(runTask(env), [1, `mayfly: Node.js 24.1.0 is too old, ${needed}\n`]);
+  assert.deepEqual(runTask(env), [
+    1,
+    `mayfly: Node.js 24.1.0 is too old, ${needed}. ${OLD_NODE_REMEDY}\n`,
+  ]);
   assert.deepEqual(runTask({ MAYFLY_RUNTIME: "bun" }), [
     1,
     'mayfly: MAYFLY_RUNTIME must be deno or node, not "bun"\n',
@@ -79,9 +82,11 @@ Deno.test("the task refuses an old or missing Node.js and an unknown runtime", N
 
 Deno.test("the adapter itself refuses the last unpatched Node.js in one line", NODE, () => {
   const [program, ...args] = mayflyCommand(undefined, { runtime: "node" });
-  const old = moduleOf('Object.defineProperty(process.versions, "node", { value: "26.13.0" })');
+  const old = moduleOf('Object.defineProperty(process.versions, "node", { value: "26.15.0" })');
   const { status, stderr } = spawnSync(program, [`--import=${old}`, ...args, "--version"]);
-  const line = `mayfly: Node.js 26.13.0 is too old, ${NODE_VERSION_MIN} or later is needed\n`;
+  const line =
+    `mayfly: Node.js 26.15.0 is too old, 26.15.1 or later is needed. ${OLD_NODE_REMEDY}\n`;
+  assert.match(line, /`npx --yes deno@\S+ task serve` or `uvx deno@\S+ task serve`/);
   assert.deepEqual([status, `${stderr}`], [1, line]);
 });
 

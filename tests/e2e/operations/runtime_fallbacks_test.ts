@@ -1,7 +1,7 @@
 // suite: long
 // The server reports the internals of Deno that it does without.
 import assert from "node:assert/strict";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
+import { TESTED_VERSION } from "../../../src/runtime/deno_version.ts";
 import { needsDeno, needsPlatform } from "../../support/needs.ts";
 import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
 

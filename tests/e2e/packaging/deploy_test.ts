@@ -8,7 +8,7 @@ import { ConfigMap } from "kubernetes-models/v1/ConfigMap";
 import { Service } from "kubernetes-models/v1/Service";
 import { parse, parseAllDocuments } from "yaml";
 import { NODE_VERSION_TESTED } from "../../../src/runtime/node/node_version.ts";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
+import { TESTED_VERSION } from "../../../src/runtime/deno_version.ts";
 import { environmentName, FLAG_NAMES } from "../../../src/config/flags.ts";
 import { SMOKE_VARIABLES } from "../../../tools/build/smoke_check.ts";
 import { findProgram, needs, needsAll, needsPlatform, needsUnix } from "../../support/needs.ts";

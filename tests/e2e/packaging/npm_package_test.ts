@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { pathToFileURL } from "node:url";
-import { NODE_VERSION_MIN } from "../../../src/runtime/node/node_version.ts";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
+import { NODE_VERSION_MIN, OLD_NODE_REMEDY } from "../../../src/runtime/node/node_version.ts";
+import { TESTED_VERSION } from "../../../src/runtime/deno_version.ts";
 import { VERSION } from "../../../src/version.ts";
 import { findNode } from "../../../tools/build/node_runtime.ts";
 import { runtimeFlags } from "../../../tools/build/runtime_flags.ts";
@@ -132,8 +132,8 @@ Deno.test({
       const tooOld = `Node.js 26.9.1 is too old, ${NODE_VERSION_MIN} or later is needed`;
       for (
         const [runtime, message] of [
-          ["", `${tooOld}, or the optional package deno`],
-          ["node", tooOld],
+          ["", `${tooOld}, or the optional package deno. ${OLD_NODE_REMEDY}`],
+          ["node", `${tooOld}. ${OLD_NODE_REMEDY}`],
           ["deno", "the optional package deno is not installed"],
           ["bun", 'MAYFLY_RUNTIME must be deno or node, not "bun"'],
         ]

@@ -9,7 +9,12 @@ import { ROOT } from "../../support/servers/serve_task.ts";
 /** Code for each rewrite of the bundle to match. */
 const REWRITTEN = 'import("./lazy.cjs"); console.log(class { #a() {} }); self.b = () => {};';
 
-const NODE_CHECKS = ["src/runtime/node/node_version.ts", "src/runtime/node/environment_access.ts"];
+const RUNTIME_CHECKS = [
+  "src/runtime/deno_version.ts",
+  "src/runtime/version_rank.ts",
+  "src/runtime/node/node_version.ts",
+  "src/runtime/node/environment_access.ts",
+];
 
 /** Adds what a build needs besides `src/main.ts`. */
 function addOtherModules(root: string): void {
@@ -66,7 +71,7 @@ Deno.test("serverEntry() rebuilds after a change, and falls back to the source w
   }));
 
 Deno.test("server_entry.ts announces a build, and removes only abandoned temporary folders", () =>
-  withProject(["src/startup/deno_version.ts", ...NODE_CHECKS], async (root) => {
+  withProject(RUNTIME_CHECKS, async (root) => {
     const start = async () => {
       const args = ["run", "-A", "--quiet", "tools/build/server_entry.ts"];
       const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: root })

@@ -1,7 +1,7 @@
 // The terminals of a reader who follows the README. Only the ports, the paths of data and the npx
 // prefix are replaced.
 import assert from "node:assert/strict";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
+import { TESTED_VERSION } from "../../../src/runtime/deno_version.ts";
 import { type Example, outputPattern, readPage } from "../manual.ts";
 import { freePort } from "./free_port.ts";
 import { ShellProcess } from "./shell_process.ts";

@@ -86,7 +86,8 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
   };
   assert.ok(texts.size > 5);
   const usePublicFunctionsOnly = [
-    "address_race.ts",
+    "deno_version.ts",
+    "version_rank.ts",
     "environment.ts",
     "fallbacks.ts",
     "hash_seed.ts",

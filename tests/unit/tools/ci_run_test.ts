@@ -1,6 +1,6 @@
 // `.ci/run` runs the checks and both test tasks, and adds up their totals.
 import assert from "node:assert/strict";
-import { NODE_VERSION_TESTED, oldNodeError } from "../../../src/runtime/node/node_version.ts";
+import { NODE_VERSION_TESTED } from "../../../src/runtime/node/node_version.ts";
 import { needs, needsAll, needsUnix } from "../../support/needs.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 
@@ -20,7 +20,7 @@ async function run(
     "task test:long") ${long};; esac; }`;
   const { code, stdout } = await new Deno.Command("bash", {
     args: ["-euo", "pipefail", "-c", `${deno}\n${script.slice(script.indexOf("# All tasks"))}`],
-    env: { MAYFLY_RUNTIME: "deno", oldest_node: "oldest", tested_node: "tested" },
+    env: { MAYFLY_RUNTIME: "deno", tested_node: "tested" },
   }).output();
   return [code, ...new TextDecoder().decode(stdout).trimEnd().split("\n").slice(-lineCount)];
 }
@@ -34,12 +34,9 @@ Deno.test(".ci/run ends with the total of all tasks, and fails if any does", {
   assert.deepEqual(await run(bad, good), [1, "8 passed, 2 failed, 1 skipped"]);
   assert.deepEqual(await run(good, bad), [1, "8 passed, 2 failed, 1 skipped"]);
   assert.deepEqual(await run(good, good, 1, bad), [1, "13 passed, 2 failed, 2 skipped"]);
-  assert.deepEqual(await run(good, good, 1, good, bad), [1, "21 passed, 4 failed, 3 skipped"]);
+  assert.deepEqual(await run(good, good, 1, good, bad), [1, "18 passed, 2 failed, 3 skipped"]);
   const named = `echo "repeat with: $MAYFLY_RUNTIME \${PATH%%:*}"; ${good}`;
-  assert.deepEqual((await run(good, good, 3, good, named)).slice(1, 3), [
-    "repeat with: node oldest",
-    "repeat with: node tested",
-  ]);
+  assert.equal((await run(good, good, 2, good, named))[1], "repeat with: node tested");
   const reported = `printf 'slowest: a\\nFAILED a\\n  why\\n'; ${bad}`;
   assert.deepEqual(await run(reported, good, 3), [
     1,
@@ -51,10 +48,7 @@ Deno.test(".ci/run ends with the total of all tasks, and fails if any does", {
   assert.deepEqual(await run(`${good}; return 9`, good), [1, "10 passed, 1 failed, 2 skipped"]);
 });
 
-Deno.test(".ci/run installs an earlier supported and the newest tested Node.js", () => {
+Deno.test(".ci/run installs the newest tested Node.js", () => {
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
-  const oldest = /^install_node "\$oldest_node" (\S+)$/m.exec(script)![1];
-  assert.equal(oldNodeError(oldest), null);
-  assert.notEqual(oldest, NODE_VERSION_TESTED);
-  assert.ok(script.includes(`install_node "$tested_node" ${NODE_VERSION_TESTED}\n`));
+  assert.ok(script.includes(` node_version=${NODE_VERSION_TESTED}\n`));
 });

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { pathToFileURL } from "node:url";
 import { dirname, normalize } from "node:path/posix";
-import { TESTED_VERSION } from "../../../src/startup/deno_version.ts";
+import { TESTED_VERSION } from "../../../src/runtime/deno_version.ts";
 import { FLAG_NAMES } from "../../../src/config/flags.ts";
 import { parseConfig } from "../../support/engine/parsed_config.ts";
 import { listParameters } from "../../../src/config/parameters.ts";
