@@ -135,7 +135,7 @@ export async function exportTo(
   const transfer = async (reader: SourceReader): Promise<void> => {
     while (await reader.find() !== null) await reader.read(take);
   };
-  source.reception = { folder: dirname(path), line };
+  source.reception = { folder: dirname(path), line, warn: output.warn };
   for (const server of source.sources) {
     using backup = await source.receive(server);
     if (backup !== null) {

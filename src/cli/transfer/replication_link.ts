@@ -97,8 +97,11 @@ export class ReplicationLink implements Disposable {
     });
   }
 
-  /** Receives only a snapshot, as `redis-cli --rdb` does. The mark at its end is kept. */
-  async receiveFile(into: Spool, onTick: () => void): Promise<void> {
+  /**
+   * Receives only a snapshot, as `redis-cli --rdb` does. The mark at its end is kept. Without
+   * `takesSavedFile`, it returns false instead once the server has saved the file to its disk.
+   */
+  async receiveFile(into: Spool, onTick: () => void, takesSavedFile = true): Promise<boolean> {
     const connection = this.#connection;
     await this.offer(VALKEY_VERSION);
     // Without `capa eof`, even a diskless server would write the file to its own disk.
@@ -112,7 +115,9 @@ export class ReplicationLink implements Disposable {
     try {
       const line = await this.#readLine();
       if (line.startsWith("-")) throw new ErrorReply(connection.name, "SYNC", line.slice(1));
+      if (!takesSavedFile && /^\$\d/.test(line)) return false;
       await this.#receiveSnapshot(line, into);
+      return true;
     } finally {
       clearInterval(timer);
     }

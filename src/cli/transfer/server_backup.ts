@@ -10,6 +10,7 @@ import type { LargeKey } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { ReplicationLink } from "./replication_link.ts";
 import { RetryingConnection } from "./retrying_connection.ts";
+import { awaitRunningSave } from "./running_save.ts";
 import {
   type KeyConsumer,
   SCANNED_DATABASE_MAX,
@@ -22,6 +23,7 @@ import { Spool } from "./spool.ts";
 export interface Reception {
   readonly folder?: string;
   readonly line?: ProgressLine;
+  readonly warn?: (message: string) => void;
 }
 
 export class ServerBackup implements Disposable {
@@ -34,7 +36,7 @@ export class ServerBackup implements Disposable {
   static async receive(
     source: ServerSource,
     { database, match }: SourceFilter,
-    { folder, line }: Reception,
+    { folder, line, warn }: Reception,
   ): Promise<ServerBackup> {
     const { node } = source;
     const options = ["rdb-match", match ?? "*"];
@@ -51,9 +53,19 @@ export class ServerBackup implements Disposable {
       if (!selectsKeys && await isEarlyMayfly(node)) {
         throw new Error("its release sends no file of one point in time");
       }
-      const show = () =>
-        line?.show(`${node.name}: received ${Math.floor(link.snapshotBytes / 2 ** 20)} MiB`);
-      await link.receiveFile(spool, show);
+      const receive = (from: ReplicationLink, takesSavedFile: boolean): Promise<boolean> => {
+        const show = (): void =>
+          line?.show(`${node.name}: received ${Math.floor(from.snapshotBytes / 2 ** 20)} MiB`);
+        return from.receiveFile(spool, show, takesSavedFile);
+      };
+      const onWait = (): void => warn?.(`${node.name} is saving: waiting for that save to end`);
+      const hasWaited = selectsKeys || await awaitRunningSave(node, onWait);
+      if (!await receive(link, hasWaited)) {
+        warn?.(`${node.name} does not show when its save began (allow INFO): asking for another`);
+        link[Symbol.dispose]();
+        using second = new ReplicationLink(node);
+        await receive(second, true);
+      }
       return new ServerBackup(spool, source, line);
     } catch (error) {
       spool[Symbol.dispose]();

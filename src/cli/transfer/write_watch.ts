@@ -36,7 +36,8 @@ async function hasWritten(node: Endpoint, before: string, after: string): Promis
   return commands.some((command) => (command?.[2] as string[] | undefined)?.includes("write"));
 }
 
-function fieldOf(info: string, name: string): string | undefined {
+/** Returns a field of a reply to INFO. */
+export function fieldOf(info: string, name: string): string | undefined {
   return new RegExp(`^${name}:(\\S+)`, "m").exec(info)?.[1];
 }
 
