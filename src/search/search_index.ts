@@ -214,6 +214,16 @@ export class SearchIndex {
     );
   }
 
+  /** Like `read()`, but returns null if the index is unusable. */
+  readIfUsable<Result>(use: () => Result): Result | null {
+    try {
+      return this.read(use);
+    } catch (error) {
+      if (error instanceof SearchError) return null;
+      throw error;
+    }
+  }
+
   /** Runs `change` under the write lock. Does nothing if the index is unusable. */
   write(change: () => void): void {
     const { memory, slot } = this;

@@ -7,10 +7,13 @@
 import {
   type ChangeEvent,
   type ChangeListener,
+  type DocumentIndexes,
+  type DocumentTest,
   record,
   type Shard,
   type Store,
 } from "../store/store.ts";
+import { documentShare } from "./documents/document_share.ts";
 import { DocumentSource, viewOfKey } from "./documents/document_source.ts";
 import { IndexDirectory } from "./index_directory.ts";
 import { IndexLoader } from "./index_loader.ts";
@@ -32,6 +35,8 @@ const importMaintenance = lateImport("index maintenance", () => import("./index_
 const CHAINS_PER_HOLD = 4;
 const SCAN_SLICE_MS = 0.5;
 const POLL_MS = 2;
+/** The documents that are sampled of an index as large as `maxmemory`. Smaller ones matter less. */
+const SAMPLED_DOCUMENTS_MAX = 512;
 /** The memory for the keys of deferred removals, and that of each key in addition to its bytes. */
 const REMOVALS_BYTES_MAX = 16 * 2 ** 20, REMOVAL_BYTES = 256;
 
@@ -51,7 +56,7 @@ interface LockedShards {
   has(hash: number): boolean;
 }
 
-export class Searches implements ChangeListener, IndexHost {
+export class Searches implements ChangeListener, DocumentIndexes, IndexHost {
   readonly store: Store;
   readonly memory: IndexMemory | null;
   readonly source: DocumentSource;
@@ -107,6 +112,16 @@ export class Searches implements ChangeListener, IndexHost {
 
   numbers(): IndexNumbers[] {
     return this.all.map((index) => index.numbers);
+  }
+
+  bytesOfDocuments(test: DocumentTest): number {
+    let sum = 0;
+    for (const index of this.all) {
+      const { bytes } = index.numbers;
+      const count = Math.ceil(SAMPLED_DOCUMENTS_MAX * bytes / this.store.account.limitBytes);
+      sum += bytes * (index.readIfUsable(() => documentShare(index, test, count)) ?? 0);
+    }
+    return sum;
   }
 
   /** Finds an index by its name or an alias. */

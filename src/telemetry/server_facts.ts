@@ -4,6 +4,7 @@ import type { Settings } from "../config/settings.ts";
 import type { SharedClusterState } from "../process/shared_cluster_state.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { Family } from "./history.ts";
+import type { DocumentIndexes } from "../store/store.ts";
 import type { Metrics } from "./metrics.ts";
 
 export interface MessageNumbers {
@@ -38,7 +39,7 @@ export interface ServerFacts {
   readonly cluster: SharedClusterState | null;
   readonly metrics: Metrics;
   readonly messages: { numbers(): MessageNumbers };
-  readonly searches: { numbers(): readonly SearchIndexNumbers[] };
+  readonly searches: DocumentIndexes & { numbers(): readonly SearchIndexNumbers[] };
   /** By command number: names such as `get` and `config|get`, and the dashboard's families. */
   readonly commandNames: readonly string[];
   readonly commandFamilies: readonly Family[];

@@ -19,15 +19,18 @@ export function memoryOf({ bytes, pageCount }: Pick<Version, "bytes" | "pageCoun
 
 /** Throws unless this node has room for its share of the bytes, which follows from its slots. */
 export function checkFit(c: CommandContext, addedBytes: number, freedBytes: number): void {
-  const { store, services: { settings, cluster } } = c;
+  const { store, services: { settings, cluster, searches } } = c;
   const listed = cluster?.slots.listedSlots ?? null;
   const share = listed === null ? 1 : listed.reduce((sum, each) => sum + each, 0) / SLOTS;
-  const estimate = new EvictableEstimate(store.shards);
-  const keptBytes = runNow(
-    estimate.unevictableBytes(settings.evictionPolicy, true, store.totals()),
-  );
+  const fits = (keptBytes: number): boolean =>
+    keptBytes + share * addedBytes <= FITTING_SHARE * settings.maxmemoryBytes;
+  const totals = store.totals();
+  // The estimate may have to read every key.
+  if (fits(totals.usedBytes)) return;
+  const estimate = new EvictableEstimate(store.shards, searches);
+  const keptBytes = runNow(estimate.unevictableBytes(settings.evictionPolicy, true, totals));
   const otherBytes = Math.max(0, keptBytes - share * freedBytes);
-  if (otherBytes + share * addedBytes <= FITTING_SHARE * settings.maxmemoryBytes) return;
+  if (fits(otherBytes)) return;
   const [added, others, limit] = [share * addedBytes, otherBytes, settings.maxmemoryBytes]
     .map((bytes) => `${(bytes / MIB).toFixed(1)} MiB`);
   const place = listed === null ? "" : ` in group ${cluster!.slots.ownGroup}`;

@@ -1,110 +1,128 @@
 // An estimate of the memory that eviction cannot free.
 //
-// It samples the keys that may be evicted, and takes the rest of the memory for that of the others.
-// A sample of the others would miss the one queue that fills the server. The sample takes no lock: a
-// torn record can only make the estimate wrong.
+// A sample of fixed size would miss a rare large value, such as one queue or one image among many
+// short keys. But a shard's total memory is known. So its keys are read in the order of their hashes
+// until they predict that total, which at worst takes all of them. The scan takes no lock: a torn
+// record can only make the estimate wrong.
+import { evictionClassOf, mayEvict } from "../../config/eviction_classes.ts";
 import * as L from "../layout.ts";
 import { entryBytes } from "../memory/value_memory.ts";
 import type { Shard } from "../shard.ts";
 import type { StoreTotals } from "../totals.ts";
-import {
-  candidateCount,
-  exemptionOf,
-  mayHaveExemptKeys,
-  needsRecount,
-  nextCandidateBucket,
-  visitBucket,
-} from "./evictable_keys.ts";
+import { candidateCount, exemptionOf, mayHaveExemptKeys, visitBucket } from "./evictable_keys.ts";
 
-/** The most keys and buckets that one sample reads in a shard: about 50 µs. */
-const SAMPLE_KEYS_MAX = 128;
-const SAMPLE_BUCKETS_MAX = 256;
-/** The decay of earlier samples' weight. About the last 20 samples count. */
-const DECAY_FACTOR = 0.95;
-/** If the number of evictable keys changes by this fraction, earlier samples are outdated. */
-const DRIFT_MAX = 0.1;
+/** About 200 keys, or 50 µs. */
+const BUCKETS_PER_STEP = 48;
+/** How far the prediction may miss the total, and how much of the sample one key may be. */
+const ERROR_MAX = 1 / 16;
+/** A scan is repeated no sooner than would read this many keys of its shard per call. */
+const KEYS_PER_CALL = 512;
+/** It is repeated at once if the shard's memory changes by this fraction of its share of the limit. */
+const DRIFT_MAX = 1 / 16;
 
-/** The samples of one shard. */
+export type DocumentTest = (key: Uint8Array, hasTtl: boolean) => boolean;
+
+/** The search indexes, whose memory is freed with their documents. */
+export interface DocumentIndexes {
+  /** Estimates the memory that the documents which pass the test take in the indexes. */
+  bytesOfDocuments(test: DocumentTest): number;
+}
+
+/** The last scan of one shard. */
 class ShardSample {
   readonly #shard: Shard;
-  #keys = 0;
-  #bytes = 0;
-  /** The policy, the rules and the number of evictable keys at the first sample that counts. */
-  #policy = -1;
-  #rulesId = 0;
-  #firstCount = 0;
-  #nextBucket = 0;
+  #exemptBytes = 0;
+  /** The policy and the rules of the scan, and the shard's memory after it. */
+  #basis = "";
+  #scannedBytes = 0;
+  #restingKeys = 0;
 
   constructor(shard: Shard) {
     this.#shard = shard;
   }
 
-  /** Returns the memory of the evictable keys. It samples if that is due, or if it has to. */
-  evictableBytes(policy: number, isDue: boolean): number {
+  /**
+   * Returns the memory of the keys that the policy exempts, with their share of the free slots and
+   * the index. It scans if that is due, or if it has to.
+   */
+  *exemptBytes(policy: number, isDue: boolean, driftBytesMax: number): Generator<void, number> {
     const shard = this.#shard;
-    const count = candidateCount(shard, policy);
-    if (count === 0) return 0;
-    const isOutdated = policy !== this.#policy || shard.rules.evictionId !== this.#rulesId ||
-      Math.abs(count - this.#firstCount) > count * DRIFT_MAX;
-    if (isOutdated) {
-      this.#policy = policy;
-      this.#rulesId = shard.rules.evictionId;
-      this.#firstCount = count;
+    const hasCandidates = candidateCount(shard, policy) > 0;
+    if (!hasCandidates || !mayHaveExemptKeys(shard, policy)) {
+      this.#basis = "";
+      return hasCandidates ? 0 : this.#usedBytes;
     }
-    if (isOutdated || isDue) {
-      this.#sample(isOutdated || count <= SAMPLE_KEYS_MAX ? 0 : DECAY_FACTOR);
+    const basis = `${policy} ${shard.rules.evictionId}`;
+    const hasDrifted = Math.abs(this.#usedBytes - this.#scannedBytes) > driftBytesMax;
+    this.#restingKeys -= KEYS_PER_CALL;
+    if (basis !== this.#basis || hasDrifted || isDue && this.#restingKeys <= 0) {
+      const share = yield* this.#scanExemptShare(policy);
+      this.#basis = basis;
+      this.#scannedBytes = this.#usedBytes;
+      this.#exemptBytes = share * this.#scannedBytes;
     }
-    return this.#keys === 0 ? 0 : this.#bytes / this.#keys * count;
+    return Math.min(this.#usedBytes, this.#exemptBytes);
   }
 
-  /** Reads the next keys. Earlier ones keep `weight` of their influence. */
-  #sample(weight: number): void {
+  get #usedBytes(): number {
+    const { words } = this.#shard;
+    return words[L.PAGES_USED] * L.PAGE_BYTES + words[L.INDEX_UNITS] * L.ACCOUNT_UNIT_BYTES;
+  }
+
+  /** Returns the share of the keys' memory that the policy cannot free. */
+  *#scanExemptShare(policy: number): Generator<void, number> {
     const shard = this.#shard;
-    const isExempt = exemptionOf(this.#policy);
-    // A replica's counts may be those of other rules. All its keys then count as candidates.
-    const countsAll = needsRecount(shard);
-    let keys = 0;
-    let bytes = 0;
+    const { words } = shard;
+    const isExempt = exemptionOf(policy);
+    const seen = { keys: 0, bytes: 0, exemptBytes: 0, largestBytes: 0 };
     const add = (ref: number): void => {
-      const isEvictable = !isExempt(shard, ref);
-      if (isEvictable) bytes += Math.max(0, entryBytes(shard, ref)) || 0;
-      if (isEvictable || countsAll) keys++;
+      const bytes = Math.max(0, entryBytes(shard, ref)) || 0;
+      seen.keys++;
+      seen.bytes += bytes;
+      seen.largestBytes = Math.max(seen.largestBytes, bytes);
+      if (isExempt(shard, ref)) seen.exemptBytes += bytes;
     };
-    const keysMax = Math.min(SAMPLE_KEYS_MAX, candidateCount(shard, this.#policy));
-    for (let read = 0; read < SAMPLE_BUCKETS_MAX && keys < keysMax; read++) {
-      const bucket = nextCandidateBucket(shard, this.#policy, this.#nextBucket);
-      const isAtEnd = bucket >= shard.words[L.BUCKETS];
-      if (!isAtEnd) visitBucket(shard, bucket, add);
-      this.#nextBucket = isAtEnd ? 0 : bucket + 1;
+    for (let bucket = 0; bucket < words[L.BUCKETS]; bucket++) {
+      visitBucket(shard, bucket, add);
+      if ((bucket + 1) % BUCKETS_PER_STEP !== 0) continue;
+      const totalBytes = words[L.PAGES_USED] * L.PAGE_BYTES - words[L.FREE_SLOT_UNITS] * 8;
+      const error = Math.abs(seen.bytes / seen.keys * words[L.ENTRIES] / totalBytes - 1);
+      if (error <= ERROR_MAX && seen.largestBytes <= seen.bytes * ERROR_MAX) break;
+      yield;
     }
-    this.#keys = this.#keys * weight + keys;
-    this.#bytes = this.#bytes * weight + bytes;
+    this.#restingKeys = seen.keys;
+    return seen.exemptBytes / Math.max(1, seen.bytes);
   }
 }
 
 export class EvictableEstimate {
   readonly #shards: readonly Shard[];
   readonly #samples: readonly ShardSample[];
+  readonly #indexes: DocumentIndexes | undefined;
 
-  constructor(shards: readonly Shard[]) {
+  constructor(shards: readonly Shard[], indexes?: DocumentIndexes) {
     this.#shards = shards;
     this.#samples = shards.map((shard) => new ShardSample(shard));
+    this.#indexes = indexes;
   }
 
   /**
    * Returns the used memory that the policy cannot free. `isDue` asks for a new sample. It yields
-   * after each shard.
+   * between short steps.
    */
   *unevictableBytes(policy: number, isDue: boolean, totals: StoreTotals): Generator<void, number> {
-    if (!this.#shards.some((shard) => mayHaveExemptKeys(shard, policy))) return 0;
-    let evictableBytes = 0;
+    const shards = this.#shards;
+    if (!shards.some((shard) => mayHaveExemptKeys(shard, policy))) return 0;
+    const { usedBytes, pageBytes, indexBytes, limitBytes } = totals;
+    const { rules } = shards[0];
+    const isEvictable: DocumentTest = (key, hasTtl) =>
+      mayEvict(policy, evictionClassOf(rules, key, 0, key.length), hasTtl);
+    const otherBytes = usedBytes - pageBytes - indexBytes;
+    let bytes = otherBytes - (this.#indexes?.bytesOfDocuments(isEvictable) ?? 0);
     for (const sample of this.#samples) {
-      evictableBytes += sample.evictableBytes(policy, isDue);
+      bytes += yield* sample.exemptBytes(policy, isDue, limitBytes / shards.length * DRIFT_MAX);
       if (isDue) yield;
     }
-    // Free slots and the index are divided in proportion to the keys' memory.
-    const { usedBytes, pageBytes, freeSlotBytes, indexBytes } = totals;
-    const share = Math.min(1, evictableBytes / Math.max(1, pageBytes - freeSlotBytes));
-    return Math.max(0, Math.round(usedBytes - share * (pageBytes + indexBytes)));
+    return Math.max(0, Math.round(bytes));
   }
 }
