@@ -1,11 +1,14 @@
 // Chooses the values in the oldest region of the disk cache's ring that are carried forward.
 //
 // While the file has room, all live values are. Otherwise the most often read ones are, within a
-// budget that bounds the drive's wear. CacheLib calls this reinsertion.
+// budget that bounds the drive's wear. CacheLib calls this reinsertion. Values that a rule protects
+// from eviction are always carried.
 
 import {
   type DiskReference,
   diskReferences,
+  findByHash,
+  isProtected,
   record,
   type Shard,
   type Store,
@@ -35,7 +38,19 @@ export interface PlannedValue {
   readonly hash: number;
   readonly keyBytes: number;
   readonly reads: number;
+  readonly isProtected: boolean;
   readonly reference: DiskReference;
+}
+
+/** Returns the value's record, or 0 if its key has changed. Sets `shard.slot`. Requires the lock. */
+export function findPlanned({ shard, hash, keyBytes, reference }: PlannedValue): number {
+  return findByHash(
+    shard,
+    hash,
+    (ref) =>
+      record.isOnDisk(shard, ref) && record.keyBytesOf(shard, ref) === keyBytes &&
+      diskReferences.isSameReference(diskReferences.referenceOf(shard, ref), reference),
+  );
 }
 
 export interface CarryPlan {
@@ -50,6 +65,9 @@ export class CarryPlanner {
   largestBytes = 0;
   /** The end of the last plan that found the file full. */
   fullUntil = 0;
+  /** The keys whose values the last plan found protected, and the space of those values. */
+  protectedCount = 0;
+  protectedBytes = 0;
   #budgetBytes = Infinity;
 
   constructor(readonly store: Store, readonly nowMs: () => number) {}
@@ -63,6 +81,8 @@ export class CarryPlanner {
     const countMax = Math.max(VALUES_MIN, store.account.limitBytes / MEMORY_BYTES_PER_VALUE);
     const points = new Uint8Array(POINT_COUNT), pointBytes = disk.capacityBytes / POINT_COUNT;
     const pointAt = (position: number): number => Math.ceil((position - start) / pointBytes);
+    const protectedPoints = new Uint8Array(POINT_COUNT);
+    let protectedCount = 0;
     let values: PlannedValue[] = [], largestBytes = 0;
     const visit = (shard: Shard, ref: number): void => {
       if (!record.hasDiskReference(shard, ref) || record.isExpired(shard, ref, nowMs)) return;
@@ -71,10 +91,17 @@ export class CarryPlanner {
       if (reference.position < start) return;
       largestBytes = Math.max(largestBytes, bytes);
       if (record.isBacked(shard, ref)) return;
-      points.fill(1, pointAt(reference.position), pointAt(reference.position + bytes));
+      const [from, to] = [pointAt(reference.position), pointAt(reference.position + bytes)];
+      const isKept = isProtected(shard, ref);
+      points.fill(1, from, to);
+      if (isKept) {
+        protectedCount++;
+        protectedPoints.fill(1, from, to);
+      }
       if (reference.position >= end) return;
       const hash = store.hashOfRecord(shard, ref), keyBytes = record.keyBytesOf(shard, ref);
-      values.push({ shard, hash, keyBytes, reads: diskReferences.readsOf(shard, ref), reference });
+      const reads = diskReferences.readsOf(shard, ref);
+      values.push({ shard, hash, keyBytes, reads, isProtected: isKept, reference });
     };
     disk.planned = end;
     for (const shard of store.shards) {
@@ -89,7 +116,10 @@ export class CarryPlanner {
       } while (cursor !== 0);
     }
     this.largestBytes = largestBytes;
-    const liveBytes = points.reduce((sum, isLive) => sum + isLive, 0) * pointBytes;
+    const bytesOf = (marks: Uint8Array): number => marks.reduce((a, b) => a + b, 0) * pointBytes;
+    const liveBytes = bytesOf(points);
+    this.protectedCount = protectedCount;
+    this.protectedBytes = bytesOf(protectedPoints);
     const hasRoom = this.hasRoom(liveBytes);
     if (!hasRoom) this.fullUntil = end;
     if (mustEvict || !hasRoom) {
@@ -106,11 +136,14 @@ export class CarryPlanner {
 
   /** Returns the values that the budget allows. Those that were read repeatedly may borrow. */
   #mostRead(values: PlannedValue[], regionBytes: number, budgetBytesMax: number): PlannedValue[] {
+    const otherBytes = values.filter(({ isProtected }) => isProtected)
+      .reduce((bytes, { reference }) => bytes - itemBytes(reference.lengthBytes), regionBytes);
     this.#budgetBytes = Math.min(
       budgetBytesMax,
-      this.#budgetBytes + regionBytes * CARRIED_FRACTION,
+      this.#budgetBytes + Math.max(0, otherBytes) * CARRIED_FRACTION,
     );
-    return values.sort((a, b) => b.reads - a.reads).filter(({ reads, reference }) => {
+    return values.sort((a, b) => b.reads - a.reads).filter(({ reads, isProtected, reference }) => {
+      if (isProtected) return true;
       if (reads === 0 || this.#budgetBytes <= (reads > 1 ? -budgetBytesMax : 0)) return false;
       this.#budgetBytes -= itemBytes(reference.lengthBytes);
       return true;

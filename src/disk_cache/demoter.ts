@@ -124,7 +124,7 @@ export class Demoter {
     const isFrozen = settings.state > ProcessState.READY || settings.pauseEndsAtMs > nowMs ||
       effects?.rejectionReason() != null;
     if (isFrozen) return this.#letWritersEvict(IDLE_MS);
-    this.#carrier.reconsider();
+    this.#followRules();
     if (state.hasRoom(store.account, 2, state.demandBytes)) {
       if (nowMs - this.#busyAtMs > DEMAND_KEPT_MS) state.demandBytes = 0;
       if (state.status === "ok") this.#letWritersWait(nowMs + IDLE_MS);
@@ -136,7 +136,9 @@ export class Demoter {
     this.#limitKeyMemory();
     if (this.#compact()) return 0;
 
-    const isBlocked = nowMs < this.#retryAtMs || !this.#checkWriteLimit(nowMs);
+    const { isStopped } = this.#carrier;
+    if (isStopped) this.#setStatus("full", "is full of values under a rule with evict=no");
+    const isBlocked = isStopped || nowMs < this.#retryAtMs || !this.#checkWriteLimit(nowMs);
     if (this.#dueCandidates.length === 0 || isBlocked) {
       const startMs = performance.now();
       this.#sample(nowMs, isBlocked);
@@ -160,6 +162,13 @@ export class Demoter {
     const { entries, evicted } = this.#keyCounts(), then = this.#countsAtLastSample;
     return Math.max(evicted - then.evicted, then.entries - entries) >
       then.entries * OUTDATED_FRACTION;
+  }
+
+  /** Call it right before the tail may rise, which evicts the values that were left behind. */
+  #followRules(): void {
+    const { store, settings } = this.#options;
+    store.useRules(settings.cacheRules);
+    this.#carrier.reconsider();
   }
 
   #keyCounts(): { entries: number; evicted: number } {
@@ -194,7 +203,6 @@ export class Demoter {
   #sample(nowMs: number, isBlocked: boolean): void {
     const { store, settings } = this.#options, kind = clockKindOf(settings.evictionPolicy, false);
     if (kind === BY_FREQUENCY) setCounting(settings.lfuLogFactor, settings.lfuDecayMinutes, nowMs);
-    store.useRules(settings.cacheRules);
     const tick = (store.accessClock.at(nowMs) + TICKS_AHEAD) & 0xffff;
     const { due, isCrowded } = this.#sampler.sample(accessStamp(kind, tick, false));
     this.#dueCandidates = due;
@@ -207,6 +215,7 @@ export class Demoter {
   }
 
   #moveBatch(nowMs: number): number {
+    this.#followRules();
     const { store, waitMs } = this.#options, state = this.#state, due = this.#dueCandidates;
     const wanted = Math.min(BATCH_BYTES_MAX, state.regionBytes, state.reserveBytes(store.account));
     let from = due.length, bytes = 0;
@@ -250,15 +259,23 @@ export class Demoter {
    * memory.
    */
   #limitKeyMemory(): void {
+    this.#followRules();
     const { store } = this.#options, state = this.#state, { head, tail } = state;
     const carrier = this.#carrier, isSwept = state.writableEnd >= tail + state.capacityBytes;
     if (tail < carrier.evictionEnd) {
       if (state.carried >= carrier.evictionEnd) state.raiseTail(carrier.evictionEnd);
-    } else if (
-      isSwept && store.diskTotals().keyBytes > store.account.limitBytes * DISK_KEYS_FRACTION_MAX
-    ) {
+    } else if (isSwept && this.#areKeysTooLarge()) {
       carrier.evictionEnd = Math.ceil(tail + (head - tail) * EVICTED_FRACTION);
     }
+  }
+
+  /** Protected keys stay, so the others get their fraction of the remaining memory. */
+  #areKeysTooLarge(): boolean {
+    const { store } = this.#options;
+    const { keyBytes, values } = store.diskTotals();
+    const keptBytes = keyBytes * Math.min(1, this.#carrier.protectedCount / values);
+    const remainingBytes = Math.max(0, store.account.limitBytes - keptBytes);
+    return keyBytes - keptBytes > remainingBytes * DISK_KEYS_FRACTION_MAX;
   }
 
   #checkWriteLimit(nowMs: number): boolean {
@@ -280,7 +297,7 @@ export class Demoter {
     const { log } = this.#options, before = this.#state.status;
     if (status === before) return;
     this.#state.status = status;
-    if (before === "failed" && status === "ok") log("info", "the disk cache is written again");
+    if (before !== "write-limit" && status === "ok") log("info", "the disk cache is written again");
     if (status === "ok" || status === "write-limit" && this.#hasLoggedLimit) return;
     this.#hasLoggedLimit ||= status === "write-limit";
     log("warning", `the disk cache ${problem}: values are evicted instead of moved to disk`);

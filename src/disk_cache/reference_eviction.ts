@@ -2,8 +2,8 @@
 // back.
 //
 // Cache rules are not consulted, because the value's space is about to be reused or is unreadable.
-// So a new `evict=no` rule does not protect a value that is already on disk. Keys are evicted one
-// by one, so after a crash one key of an MSET or transaction may be missing, as after any eviction.
+// The carrier moves protected values away before that. Keys are evicted one by one, so after a crash
+// one key of an MSET or transaction may be missing, as after any eviction.
 
 import {
   type DiskEvictionCause,

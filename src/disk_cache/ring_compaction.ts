@@ -3,7 +3,7 @@
 //
 // Both are logged as usual, so a crash leaves a valid ring of the old size.
 
-import { diskReferences, record, type Shard, type Store } from "../store/store.ts";
+import { diskReferences, isProtected, record, type Shard, type Store } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import type { BatchWriter } from "./batch_writer.ts";
 import { type CarryPlan, CarryPlanner } from "./carry_plan.ts";
@@ -16,6 +16,8 @@ import { ValueCarrier } from "./value_carrier.ts";
 const FREE_FRACTION = 1 / 32;
 /** Live space is measured at evenly spaced points, as in `carry_plan.ts`. */
 const POINT_COUNT = 4_194_301;
+/** Above every count of reads. */
+const PROTECTED_RANK = 16;
 
 export interface CompactionParts {
   /** A view of the store whose `disk` describes the old ring. */
@@ -40,13 +42,17 @@ class KeepingPlanner extends CarryPlanner {
   }
 }
 
-/** Leaves all values within `capacityBytes` of the ring's head. Throws on a disk error. */
+/**
+ * Leaves all values within `capacityBytes` of the ring's head. Throws on a disk error, and
+ * before any change if the protected values do not fit.
+ */
 export function compactRing(
   { store, writer, effects, evict, nowMs }: CompactionParts,
   capacityBytes: number,
 ): void {
   const { disk } = store, freeBytes = capacityBytes * FREE_FRACTION;
   const valueBytesMax = capacityBytes * DISK_VALUE_FRACTION_MAX;
+  assertProtectedFit(store, capacityBytes - freeBytes, valueBytesMax);
   evict((shard, ref) => diskReferences.referenceOf(shard, ref).lengthBytes > valueBytesMax);
   const { keptBytes, isDropped } = chooseValues(store, capacityBytes - freeBytes);
   evict(isDropped);
@@ -58,9 +64,23 @@ export function compactRing(
     Math.max(keptBytes + freeBytes / 2, capacityBytes - freeBytes - planner.largestBytes);
   while (disk.carried < planner.limit && disk.head - disk.carried > spanBytesMax()) {
     disk.swept.fill(disk.carried);
-    carrier.step();
+    if (!carrier.step()) throw new Error("a value under evict=no needs a higher --maxmemory");
   }
   evict(isBelow(Math.max(disk.carried, disk.head - capacityBytes)));
+}
+
+function assertProtectedFit(store: Store, bytesMax: number, valueBytesMax: number): void {
+  let bytes = 0;
+  let largestBytes = 0;
+  visitValues(store, (shard, ref) => {
+    if (!isProtected(shard, ref)) return;
+    const { lengthBytes } = diskReferences.referenceOf(shard, ref);
+    bytes += itemBytes(lengthBytes);
+    largestBytes = Math.max(largestBytes, lengthBytes);
+  });
+  // Sectors and the points of `chooseValues()` need some space too.
+  if (bytes <= bytesMax * (1 - FREE_FRACTION) && largestBytes <= valueBytesMax) return;
+  throw new Error("the values under evict=no need the former --disk-cache");
 }
 
 /** Returns the position of the oldest value that the ring has not overwritten, or its head. */
@@ -73,14 +93,15 @@ export function oldestPosition(store: Store): number {
   return Math.max(oldest, head - capacityBytes);
 }
 
-/** Chooses about `bytesMax` of values: the most often read, and among equals the newest. */
+/** Chooses about `bytesMax` of values: the protected ones, the most often read, the newest. */
 function chooseValues(
   store: Store,
   bytesMax: number,
 ): { keptBytes: number; isDropped: RecordTest } {
   const start = oldestPosition(store), pointBytes = (store.disk.head - start) / POINT_COUNT;
   const pointAt = (position: number): number => Math.ceil((position - start) / pointBytes);
-  const rankOf = (shard: Shard, ref: number): number => diskReferences.readsOf(shard, ref) + 1;
+  const rankOf = (shard: Shard, ref: number): number =>
+    isProtected(shard, ref) ? PROTECTED_RANK : diskReferences.readsOf(shard, ref) + 1;
   const ranks = new Uint8Array(POINT_COUNT);
   let topRank = 0, keptBytes = 0;
   visitValues(store, (shard, ref) => {

@@ -4,6 +4,7 @@
 // reference changes. The old file is copied from its end and truncated after each step, so little
 // free space is needed, and its size tells the next start where to continue after a crash.
 
+import type { CacheRules } from "../config/cache_rules.ts";
 import { createDiskMemory, Store, type StoreMemory } from "../store/store.ts";
 import { BatchWriter } from "./batch_writer.ts";
 import { type CompactionParts, compactRing, oldestPosition } from "./ring_compaction.ts";
@@ -22,6 +23,7 @@ const STEP_BYTES = 8 * 2 ** 20;
 
 export interface ShrinkingParts extends Omit<CompactionParts, "store" | "writer"> {
   readonly storeMemory: StoreMemory;
+  readonly rules: CacheRules;
   readonly old: OldRing;
   readonly oldFile: RingFile & { truncate(sizeBytes: number): void };
   readonly file: RingFile;
@@ -41,6 +43,7 @@ export function shrinkRing(parts: ShrinkingParts): void {
   const { storeMemory, old, oldFile, syncWal } = parts, { disk, shards } = new Store(storeMemory);
   const oldMemory = createDiskMemory(shards.length, { ...old, valueBytesMin: 0, driveBytes: 0 });
   const store = new Store({ ...storeMemory, disk: oldMemory });
+  store.useRules(parts.rules);
   store.disk.head = loadedHead(disk.loadedEnds);
   if (old.fileBytes >= SECTOR_BYTES + old.capacityBytes) {
     const writer = new BatchWriter(oldFile, store.disk, () => {}, () => {

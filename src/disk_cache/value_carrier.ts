@@ -1,18 +1,19 @@
 // Copies values from the oldest part of the disk cache's ring to its head, so that they survive.
 //
 // A key gets its new reference once the copy is synced, and only if it still has the old one. A
-// value that cannot be read intact is left behind.
+// value that cannot be read intact is left behind. If protected values leave no room, the ring
+// stops, because carrying them would only wear the drive.
 
 import {
   type DiskReference,
   diskReferences,
-  findByHash,
   record,
   type Store,
+  type StringValue,
 } from "../store/store.ts";
 import type { EffectLog } from "../wal/effects.ts";
 import { BATCH_BYTES_MAX, type BatchWriter } from "./batch_writer.ts";
-import { type CarryPlan, CarryPlanner, type PlannedValue } from "./carry_plan.ts";
+import { type CarryPlan, CarryPlanner, findPlanned, type PlannedValue } from "./carry_plan.ts";
 import {
   ioBytes,
   ITEM_HEADER_BYTES,
@@ -22,6 +23,7 @@ import {
   wholeSectors,
 } from "./ring_file.ts";
 import { logStoredForm, storedFormLogBytes } from "./value_move.ts";
+import { rescueValue } from "./value_rescue.ts";
 
 const WINDOW_BYTES = 262_144;
 /** The locks that one step of planning takes, for about 50,000 keys. */
@@ -41,6 +43,10 @@ export class ValueCarrier {
   /** The steps since the last batch of new values, and the ring's head at that batch. */
   #steps = 0;
   #headAtBatch: number;
+  /** The ID of the rules that the plans follow. */
+  #rulesId: number;
+  /** The size of all values when the protected ones were found to leave no room, or 0. */
+  #stoppedAtBytes = 0;
   /** The part of the ring that was read last. */
   readonly #window = { bytes: ioBytes(WINDOW_BYTES), start: 0, end: 0 };
 
@@ -53,10 +59,25 @@ export class ValueCarrier {
   ) {
     this.#planner = planner;
     this.#headAtBatch = store.disk.head;
-    // Learn the size of the largest loaded value.
-    if (store.diskTotals().values > 0) {
-      this.#planning = this.#planner.plan(store.disk.carried, false);
-    }
+    this.#rulesId = store.shards[0].rules.evictionId;
+    this.#survey();
+  }
+
+  /** Whether no new value may be written, because protected values fill the file. */
+  get isStopped(): boolean {
+    return this.#stoppedAtBytes > 0;
+  }
+
+  /** The number of protected keys with values on disk, as of the last plan. */
+  get protectedCount(): number {
+    return this.#planner.protectedCount;
+  }
+
+  /** Starts a plan that carries nothing, but learns the sizes of the values. */
+  #survey(): void {
+    const { store } = this;
+    const hasValues = store.diskTotals().values > 0;
+    this.#planning = hasValues ? this.#planner.plan(store.disk.carried, false) : null;
   }
 
   /** Returns whether `step()` must run before a batch of `bytes` is written. */
@@ -71,16 +92,27 @@ export class ValueCarrier {
     return disk.carried < disk.tailFor(disk.head + bytes + leadBytes);
   }
 
-  /** Takes back the values that were left behind, if deletions or expiry have made room for them. */
+  /**
+   * Takes back the values that were left behind, if deletions or expiry have made room for them, or
+   * if new rules may protect them.
+   */
   reconsider(): void {
-    const { disk } = this.store,
-      planner = this.#planner,
-      { values, valueBytes } = this.store.diskTotals();
-    if (planner.fullUntil <= disk.tail || !planner.hasRoom(valueBytes + values * itemBytes(1))) {
-      return;
-    }
+    const { disk, shards } = this.store;
+    const planner = this.#planner;
+    const { values, valueBytes } = this.store.diskTotals();
+    const rulesId = shards[0].rules.evictionId;
+    const mayResume = valueBytes < this.#stoppedAtBytes - disk.regionBytes;
+    const hasRoom = planner.fullUntil > disk.tail &&
+      planner.hasRoom(valueBytes + values * itemBytes(1));
+    if (rulesId === this.#rulesId && !mayResume && !hasRoom) return;
     this.#plan = this.#planning = null;
-    disk.carried = planner.fullUntil = 0;
+    disk.carried =
+      planner.fullUntil =
+      planner.protectedCount =
+      this.#stoppedAtBytes =
+        0;
+    if (rulesId !== this.#rulesId) this.#survey();
+    this.#rulesId = rulesId;
   }
 
   /** Records a batch of new values, and the size of its largest. */
@@ -112,7 +144,13 @@ export class ValueCarrier {
     for (let locks = 0; locks < LOCKS_PER_STEP && this.#plan === null; locks++) {
       this.#plan = this.#planning.next().value ?? null;
     }
-    if (this.#plan !== null) this.#planning = null;
+    if (this.#plan === null) return;
+    this.#planning = null;
+    const { protectedBytes } = this.#planner;
+    if (this.#plan.end <= carried || protectedBytes === 0) return;
+    if (this.#planner.hasRoom(protectedBytes)) return;
+    this.#plan = null;
+    this.#stoppedAtBytes = this.store.diskTotals().valueBytes;
   }
 
   /** Carries the last of `values`, and removes them. Returns false if the ring has no space yet. */
@@ -129,16 +167,15 @@ export class ValueCarrier {
       bytes = totalBytes;
     }
     // The value's copy would overwrite the value itself.
-    if (bytes === 0) return values.pop() !== undefined;
+    if (bytes === 0) return this.#leave(values);
     if (!writer.makeSpace(bytes)) return false;
 
     const batch = values.slice(from).reverse(), copies = new Map<number, DiskReference>();
     this.#window.end = 0;
     writer.begin();
-    for (const { reference: { position, lengthBytes } } of batch) {
-      const piece = (offset: number, bytesMax: number): Uint8Array =>
-        this.#read(position + ITEM_HEADER_BYTES + offset, bytesMax);
-      if (!copies.has(position)) copies.set(position, writer.add({ lengthBytes, piece }));
+    for (const { reference } of batch) {
+      const { position } = reference;
+      if (!copies.has(position)) copies.set(position, writer.add(this.#bytesOf(reference)));
     }
     writer.commit();
     disk.count("carriedBytes", bytes);
@@ -149,6 +186,21 @@ export class ValueCarrier {
     this.effects?.settle();
     values.length = from;
     return true;
+  }
+
+  /** Removes the last of `values`. Returns false if it is protected, and gets no memory yet. */
+  #leave(values: PlannedValue[]): boolean {
+    const value = values.at(-1)!;
+    this.#window.end = 0;
+    const isFree = !value.isProtected ||
+      rescueValue(this.store, this.effects, value, this.#bytesOf(value.reference), this.nowMs());
+    if (isFree) values.pop();
+    return isFree;
+  }
+
+  #bytesOf({ position, lengthBytes }: DiskReference): StringValue {
+    const start = position + ITEM_HEADER_BYTES;
+    return { lengthBytes, piece: (offset, bytesMax) => this.#read(start + offset, bytesMax) };
   }
 
   /** Returns up to `bytesMax` bytes of the ring. After a read error they fail their checksum. */
@@ -170,17 +222,12 @@ export class ValueCarrier {
     );
   }
 
-  #replace({ shard, hash, keyBytes, reference }: PlannedValue, copy: DiskReference): void {
+  #replace(value: PlannedValue, copy: DiskReference): void {
+    const { shard, hash, keyBytes } = value;
     const { store, effects } = this;
     effects?.admitBlocking(storedFormLogBytes(keyBytes, 0), this.nowMs());
     store.lockWrite(shard);
-    const ref = findByHash(
-      shard,
-      hash,
-      (ref) =>
-        record.isOnDisk(shard, ref) && record.keyBytesOf(shard, ref) === keyBytes &&
-        diskReferences.isSameReference(diskReferences.referenceOf(shard, ref), reference),
-    );
+    const ref = findPlanned(value);
     if (ref !== 0) {
       // Halving the count lets a value go within three laps of its last read.
       diskReferences.writeReference(shard, ref, copy, diskReferences.readsOf(shard, ref) >> 1);

@@ -7,7 +7,13 @@
 import type { DiskCopy } from "../disk_cache/disk_copy.ts";
 import { type KeyOnDisk, keyOnDisk } from "../disk_cache/reference_eviction.ts";
 import type { Session } from "../session.ts";
-import { diskReferences, type KeyRange, type Shard, type Store } from "../store/store.ts";
+import {
+  diskReferences,
+  isProtected,
+  type KeyRange,
+  type Shard,
+  type Store,
+} from "../store/store.ts";
 
 /** The copies that were read for one session's current command, by their position on disk. */
 export class CommandCopies extends Map<number, DiskCopy> {
@@ -72,7 +78,10 @@ export class DiskValues {
 
   /** Requests the value if it is about to be evicted from the disk cache. */
   requestIfDue(shard: Shard, ref: number): void {
-    if (diskReferences.positionOf(shard, ref) < this.store.disk.carried) {
+    const { tail, carried } = this.store.disk;
+    const position = diskReferences.positionOf(shard, ref);
+    // The disk thread takes back the values that a new rule protects.
+    if (position < carried && (position < tail || !isProtected(shard, ref))) {
       this.request(shard, ref);
     }
   }

@@ -37,7 +37,7 @@ scope.onmessage = ({ data }) => {
 };
 
 /** Moves the values to the smaller file, and reports the result. Returns whether it succeeded. */
-function shrink({ file, storeMemory, ringMemory }: DiskThreadStart): boolean {
+function shrink({ file, storeMemory, settingsMemory, ringMemory }: DiskThreadStart): boolean {
   const store = new Store(storeMemory), clock = new Clock(storeMemory.clock);
   const ring = new Ring(ringMemory!), effects = new EffectRecorder(store, ring);
   const evictionLog = new EvictionLog(effects), evictor = new Evictor(store, evictionLog);
@@ -47,6 +47,7 @@ function shrink({ file, storeMemory, ringMemory }: DiskThreadStart): boolean {
     const newFile = new OpenCacheFile(file, 1);
     shrinkRing({
       storeMemory,
+      rules: new Settings(settingsMemory).cacheRules,
       old: file.old!,
       oldFile,
       file: newFile,

@@ -148,6 +148,7 @@ export function evictionCause(disk: DiskState, shard: Shard, ref: number): DiskE
   const obstacle = obstacleOf(disk, shard, ref);
   if (obstacle !== null) return obstacle;
   const { status } = disk;
+  if (status === "full") return "disk_full";
   return status === "ok" ? "disk_behind" : status === "failed" ? "disk_failed" : "write_limit";
 }
 

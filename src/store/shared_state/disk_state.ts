@@ -11,7 +11,7 @@ import { ACCOUNT_UNIT_BYTES } from "../layout.ts";
 import type { Account } from "../memory/account.ts";
 import { DISK_VALUE_FRACTION_MAX } from "../../limits.ts";
 
-export const DISK_STATUSES = ["off", "ok", "failed", "write-limit"] as const;
+export const DISK_STATUSES = ["off", "ok", "failed", "write-limit", "full"] as const;
 export type DiskStatus = typeof DISK_STATUSES[number];
 
 /**

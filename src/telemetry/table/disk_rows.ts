@@ -29,7 +29,7 @@ function bytesPerDay({ store, services, nowMs }: MetricSource): number {
 // deno-fmt-ignore
 export const DISK_GROUPS: readonly MetricGroup[] = [
   group<MetricSource>({ section: "Disk", items: (s) => s.store.disk.status === "off" ? [] : [s], rows: [
-    { help: "State of the disk cache: ok, failed or write-limit.", read: (s) => s.store.disk.status,
+    { help: "State of the disk cache: ok, failed, write-limit or full.", read: (s) => s.store.disk.status,
       info: "disk_cache_status", dashboard: "disk.status" },
     { help: "1 if the disk cache cannot be written.", read: (s) => Number(s.store.disk.status === "failed"),
       prometheus: "mayfly_disk_cache_failed" },

@@ -24,7 +24,7 @@ class Files {
   #oldBytes: Uint8Array;
   #newBytes: Uint8Array;
 
-  constructor(server: Server, readonly capacityBytes: number) {
+  constructor(server: Server, readonly capacityBytes: number, readonly flags: string[] = []) {
     server.sync();
     this.#logs = [server.disk];
     this.#oldBytes = server.file.bytes.slice();
@@ -33,7 +33,7 @@ class Files {
 
   #load(): LoggedPath {
     const logged = new LoggedPath(
-      ["--maxmemory", "8mb", "--disk-cache", `${this.capacityBytes}`],
+      ["--maxmemory", "8mb", "--disk-cache", `${this.capacityBytes}`, ...this.flags],
       MIB,
     );
     for (const log of this.#logs) {
@@ -59,6 +59,7 @@ class Files {
     try {
       shrinkRing({
         storeMemory: logged.path.memory,
+        rules: logged.path.engine.services.settings.cacheRules,
         old: { capacityBytes: OLD_BYTES, growth: [], fileBytes },
         oldFile,
         file,
@@ -146,4 +147,17 @@ test("an empty ring shrinks, and a value above a quarter of the new file is evic
   const files = new Files(server, 4 * MIB);
   files.shrink();
   assert.deepEqual(files.keys(), ["small"]);
+});
+
+test("the oldest values stay under evict=no, and the file does not shrink below them", async () => {
+  const { server, keys } = await wrappedServer();
+  const oldest = keys.filter((key) => key.startsWith("k1"));
+  const files = new Files(server, 4 * MIB, ["--cache-rule", "k1* evict=no"]);
+  files.shrink();
+  assert.deepEqual(files.keys().filter((key) => key.startsWith("k1")), oldest);
+  const tooSmall = new Files(server, 4 * MIB, ["--cache-rule", "k* evict=no"]);
+  assert.throws(() => tooSmall.shrink(), /evict=no need the former --disk-cache/);
+  await server.putOnDisk(["large"], 2 * MIB);
+  const tooLarge = new Files(server, 4 * MIB, ["--cache-rule", "large* evict=no"]);
+  assert.throws(() => tooLarge.shrink(), /evict=no need the former --disk-cache/);
 });
