@@ -28,7 +28,7 @@ x-settings: &settings
 
 # Durability needs NATS 2.12 or later, and `sync_interval: always` below.
 x-nats: &nats # Upgrade from, and downgrade to, 2.14.7 or later.
-  image: nats:2.15
+  image: nats:2.15.4
   network_mode: service:network
   depends_on: [network]
   command: ["--config", "/nats.conf"]

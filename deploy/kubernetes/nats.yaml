@@ -80,7 +80,7 @@ spec:
       containers:
         - name: nats
           # Upgrade from, and downgrade to, 2.14.7 or later.
-          image: nats:2.15
+          image: nats:2.15.4
           args: ["--config", "/etc/nats/nats.conf"]
           ports:
             - name: client
