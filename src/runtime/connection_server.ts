@@ -3,16 +3,12 @@
 // An internal function does that directly, if nothing has been read from the connection. Otherwise
 // the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
 import { adapter } from "./adapter.ts";
-import { runtimeCore } from "./core.ts";
 import { noteFallback } from "./fallbacks.ts";
 import type { ConnectionServer, RequestHandlers } from "./http_handlers.ts";
-import { SocketAddress } from "./io/socket_address.ts";
-import { boundLibc } from "./libc.ts";
 import { isPublicOnly } from "./public_only.ts";
 import { closeQuietly } from "./quiet_close.ts";
 import { shutDownConnection } from "./received_bytes.ts";
 import { type Socket, socketOf, writeAll } from "./socket.ts";
-import { tcpBinding } from "./tcp_binding.ts";
 
 const RELAY_BYTES = 32_768;
 const LOOPBACK = "127.0.0.1";
@@ -26,29 +22,21 @@ type ServeOnConnection = (
 ) => Deno.HttpServer;
 
 const serveOnConnection = findInternal();
+if (serveOnConnection === null) noteFallback("http2");
 
-/** Whether `serveDescriptor()` is available. */
-export const servesDescriptors: boolean = adapter !== null ||
-  serveOnConnection !== null && runtimeCore !== null &&
-    typeof tcpBinding?.TCP.prototype.takeStream === "function";
-if (!servesDescriptors) noteFallback("http2");
+/**
+ * Whether `serveDescriptor()` is available. Deno takes over a descriptor only if the process has all
+ * permissions.
+ */
+export const servesDescriptors: boolean = adapter !== null;
 
 /** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
 export function serveDescriptor(
   fd: number,
-  remoteAddr: Deno.Addr,
+  _remoteAddr: Deno.Addr,
   handlers: RequestHandlers,
 ): ConnectionServer {
-  if (adapter !== null) return adapter.serveHttp2(fd, handlers);
-  const localAddr = new SocketAddress(boundLibc()!).localOf(fd);
-  const handle = new tcpBinding!.TCP(tcpBinding!.socketType.SOCKET);
-  try {
-    if (handle.open(fd) !== 0) throw new Error("the runtime has refused its descriptor");
-    const conn = { localAddr, remoteAddr, [runtimeCore!.internalRidSymbol]: handle.takeStream!() };
-    return serveConnection(conn as unknown as Deno.Conn<Deno.NetAddr>, handlers);
-  } finally {
-    handle.close();
-  }
+  return adapter!.serveHttp2(fd, handlers);
 }
 
 /** Takes over a connection from which nothing has been read. */

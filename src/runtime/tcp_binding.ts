@@ -1,13 +1,10 @@
-// The runtime's internal handle of `node:net`, which converts between descriptors and resources.
+// The runtime's internal handle of `node:net`, which sets the options of a resource's socket.
 import process from "node:process";
 import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** The results of opening and of setting an option are 0 on success. */
 interface TcpHandle {
-  open(fd: number): number;
-  /** Moves the socket into a new resource, and returns its ID. Older versions lack this. */
-  takeStream?(): number;
   openFromRid(resource: number): number;
   setKeepAlive(isOn: boolean, seconds: number): number;
   close(): void;

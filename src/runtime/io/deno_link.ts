@@ -11,8 +11,9 @@ import { SocketAddress } from "./socket_address.ts";
 
 /** The handle of `node:net` for a pipe. It can wait for any descriptor that can be read. */
 interface PipeHandle {
+  readonly fd: number;
   onread: () => void;
-  open(fd: number): number;
+  bind(path: string): number;
   readStart(): number;
 }
 
@@ -57,10 +58,10 @@ export class DenoLink implements RuntimeLink {
     this.#libc = libc;
     this.#timerFd = wakeUps.timerFd;
     this.#handles = [
-      whenReadable(wakeUps.eventFd, () => wakeUps.onSignal()),
-      whenReadable(wakeUps.timerFd, () => wakeUps.onTimer()),
+      whenReadable(libc, wakeUps.eventFd, () => wakeUps.onSignal()),
+      whenReadable(libc, wakeUps.timerFd, () => wakeUps.onTimer()),
     ];
-    this.epollFd = findEpollOf(libc, this.#timerFd);
+    this.epollFd = findEpollOf(libc, this.#handles[1].fd);
   }
 
   runNextTicks(): void {
@@ -136,13 +137,19 @@ export class DenoLink implements RuntimeLink {
   }
 }
 
-function whenReadable(fd: number, callback: () => void): PipeHandle {
+/**
+ * Returns a handle that reads a duplicate of `fd`. Only a process with all permissions may give a
+ * handle an existing descriptor. So it gets a socket of its own, which the duplicate then replaces.
+ */
+function whenReadable(libc: Libc, fd: number, callback: () => void): PipeHandle {
   const { binding } = process as unknown as {
     binding(name: string): { Pipe: new (type: number) => PipeHandle };
   };
   const handle = new (binding("pipe_wrap").Pipe)(0);
   handle.onread = callback;
-  if (handle.open(fd) !== 0 || handle.readStart() !== 0) {
+  // A name that starts with a null byte needs no file.
+  const isBound = handle.bind(`\0mayfly-${crypto.randomUUID()}`) === 0;
+  if (!isBound || libc.dup3(fd, handle.fd, O_CLOEXEC) < 0 || handle.readStart() !== 0) {
     throw new Error(`Deno ${Deno.version.deno} cannot wait for a descriptor`);
   }
   return handle;
