@@ -260,7 +260,7 @@ export class Demoter {
    */
   #limitKeyMemory(): void {
     this.#followRules();
-    const { store } = this.#options, state = this.#state, { head, tail } = state;
+    const state = this.#state, { head, tail } = state;
     const carrier = this.#carrier, isSwept = state.writableEnd >= tail + state.capacityBytes;
     if (tail < carrier.evictionEnd) {
       if (state.carried >= carrier.evictionEnd) state.raiseTail(carrier.evictionEnd);
