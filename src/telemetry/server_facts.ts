@@ -2,9 +2,9 @@
 import type { Config } from "../config/config.ts";
 import type { Settings } from "../config/settings.ts";
 import type { SharedClusterState } from "../process/shared_cluster_state.ts";
+import type { DocumentIndexes } from "../store/store.ts";
 import type { Ring } from "../wal/ring.ts";
 import type { Family } from "./history.ts";
-import type { DocumentIndexes } from "../store/store.ts";
 import type { Metrics } from "./metrics.ts";
 
 export interface MessageNumbers {

@@ -15,7 +15,7 @@ const POLL_MS = 100;
  */
 export async function awaitRunningSave(node: Endpoint, onWait: () => void): Promise<boolean> {
   using link = new RetryingConnection(node);
-  const readState = async (): Promise<{ saving?: string; forks?: string }> => {
+  const readState = async (): Promise<Record<"saving" | "forks", string | undefined>> => {
     const reply = await link.query(["INFO"]);
     const info = reply instanceof ErrorReply ? "" : String(reply);
     return { saving: fieldOf(info, "rdb_bgsave_in_progress"), forks: fieldOf(info, "total_forks") };
