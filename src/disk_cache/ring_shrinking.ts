@@ -50,7 +50,10 @@ export function shrinkRing(parts: ShrinkingParts): void {
       syncWal();
       return () => true;
     });
-    compactRing({ ...parts, store, writer }, disk.capacityBytes);
+    // The caller's view of the shards may have other rules.
+    const evict: CompactionParts["evict"] = (isDue) =>
+      parts.evict((shard, ref) => isDue(store.shards[shard.number], ref));
+    compactRing({ ...parts, store, writer, evict }, disk.capacityBytes);
     syncWal();
   }
   const { head } = store.disk, oldest = Math.max(oldestPosition(store), head - disk.capacityBytes);
