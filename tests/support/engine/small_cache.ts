@@ -22,7 +22,7 @@ export class SmallCache {
   readonly client: EngineClient;
 
   constructor(...flags: string[]) {
-    this.path = new EnginePath(null, ["--maxmemory", "4mb", ...flags]);
+    this.path = new EnginePath(null, ["--maxmemory", "4mb", ...flags], { hasIndexMemory: true });
     this.client = new EngineClient(this.path.engine);
     // A server's background work first counts the keys by its rules.
     for (const shard of this.path.engine.store.shards) this.path.engine.makeRoomAhead(shard);

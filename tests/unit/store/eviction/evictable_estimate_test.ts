@@ -101,7 +101,7 @@ Deno.test("unevictableBytes() counts a search index as evictable as far as its d
     }
   };
   await cache.ask("SET", "lock", "1");
-  await cache.ask("FT.CREATE", "all", "SCHEMA", "text", "TEXT");
+  assert.equal(await cache.ask("FT.CREATE", "all", "SCHEMA", "text", "TEXT"), "+OK");
   await write("kv");
   assert.equal(cache.tenths(), 0);
   await write("faq");
