@@ -5,7 +5,6 @@ import {
   type Category,
   CHANGE,
   CHANGE_ALL,
-  CHANGE_EACH,
   type CommandDefinition,
   type CommandFlag,
   GROUPS,
@@ -59,6 +58,7 @@ export class Command implements AclCommand {
   readonly runsInMulti: boolean;
   readonly isQueued: boolean;
   readonly appends: boolean;
+  readonly deletesKeys: boolean;
   readonly copiesValue: boolean;
   readonly hasSmallEffects: boolean;
   readonly asksWorkers: boolean;
@@ -112,6 +112,7 @@ export class Command implements AclCommand {
     this.runsInMulti = !this.has("no_multi");
     this.isQueued = !this.has("not_queued");
     this.appends = this.has("appends");
+    this.deletesKeys = this.has("deletes_keys");
     this.copiesValue = this.has("copies_value");
     this.hasSmallEffects = this.has("small_effects");
     this.asksWorkers = this.has("asks_workers") || this.has("asks_nodes");
@@ -152,7 +153,7 @@ export class Command implements AclCommand {
 
   /** Returns how a call is locked. A DEL of one key runs in a group with other single-key writes. */
   kindFor(argCount: number): Kind {
-    return this.kind === CHANGE_EACH && argCount === 2 ? CHANGE : this.kind;
+    return this.deletesKeys && argCount === 2 ? CHANGE : this.kind;
   }
 
   /** The flags that COMMAND lists. */
@@ -196,7 +197,7 @@ function endOfRange(keys: readonly KeySpec[]): number {
 function effectiveFlags(definition: CommandDefinition): CommandFlag[] {
   const { kind = UNLOCKED, flags = [], unlistedFlags = [], keys = [] } = definition;
   const all = [...flags, ...unlistedFlags];
-  if (kind === CHANGE || kind === CHANGE_EACH || kind === CHANGE_ALL) all.push("write");
+  if (kind === CHANGE || kind === CHANGE_ALL) all.push("write");
   else if (kind !== UNLOCKED && !all.includes("acts_as_write")) all.push("readonly");
   if (keys.some(({ search }) => search !== RANGE)) all.push("movablekeys");
   return all;

@@ -4,7 +4,7 @@
 // is met under the lock if possible. Otherwise the lock is released first, except in EXEC and
 // scripts.
 import type { Command } from "../commands/command.ts";
-import { CHANGE, CHANGE_EACH } from "../commands/command_definition.ts";
+import { CHANGE } from "../commands/command_definition.ts";
 import type { Wait } from "../commands/context/wait.ts";
 import type { CommandContext } from "../commands/context/context.ts";
 import { set } from "../commands/strings/strings.ts";
@@ -153,18 +153,6 @@ export class ChangeRunner {
     }
     this.#end();
     return next;
-  }
-
-  /** Runs a CHANGE_EACH command atomically for its keys `from` to `to`. */
-  runGroup(command: Command, from: number, to: number): void {
-    const c = this.#context, effects = this.#effects;
-    this.#shards.setRange(c, command, from, to);
-    // The reservation for the whole command may not cover all groups of a long one.
-    effects?.admitBlocking(effectBytes(c.batch, c.first + from, to - from + 1), c.nowMs);
-    this.#lock();
-    for (let key = from; key <= to; key += command.keyStep) command.each!(c, key);
-    this.#unlock();
-    this.#countGroup(Math.floor((to - from) / command.keyStep) + 1);
   }
 
   /** Runs a CHANGE_ALL command. */
@@ -373,8 +361,7 @@ export class ChangeRunner {
   }
 
   #runHandler(command: Command): void {
-    if (command.kind === CHANGE_EACH) runForOneKey(this.#context, command);
-    else if (this.rules.isActive && !command.has("rules_per_key")) this.rules.run(command);
+    if (this.rules.isActive && isWrappedByRules(command)) this.rules.run(command);
     // A direct call, so that V8 can inline it.
     else if (command.run === set) set(this.#context);
     else command.run(this.#context);
@@ -401,10 +388,8 @@ export class ChangeRunner {
   }
 }
 
-function runForOneKey(c: CommandContext, command: Command): void {
-  if (command.begin!(c, 1) === false) return;
-  command.each!(c, command.firstKey);
-  command.run(c);
+function isWrappedByRules(command: Command): boolean {
+  return !command.deletesKeys && !command.has("rules_per_key");
 }
 
 /** Whether the value can be stored in about a microsecond. A longer one does not join a group. */

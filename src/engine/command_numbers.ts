@@ -1,6 +1,6 @@
 // Per-command tables for statistics, indexed by command number.
 import type { Command } from "../commands/command.ts";
-import { CHANGE_EACH, READ_EACH } from "../commands/command_definition.ts";
+import { READ_EACH } from "../commands/command_definition.ts";
 import { COMMANDS } from "../commands/table.ts";
 import type { Family } from "../telemetry/history.ts";
 
@@ -21,8 +21,8 @@ export const COMMAND_NAMES: readonly string[] = COMMANDS.all.map(({ name }) => n
 export const ALONE_FROM: Int32Array = Int32Array.from(COMMANDS.all, (command) => {
   if (command.has("slow_with_count")) return 1 - command.arity;
   if (!command.isSlow) return ARGUMENTS_TIMED_ALONE;
-  const { kind, valueArgument } = command;
-  const growsWithKeys = kind === READ_EACH || kind === CHANGE_EACH || valueArgument < 0;
+  const { kind, deletesKeys, valueArgument } = command;
+  const growsWithKeys = kind === READ_EACH || deletesKeys || valueArgument < 0;
   return growsWithKeys ? KEYS_TIMED_ALONE : 0;
 });
 

@@ -18,7 +18,6 @@ import {
   CHANGE_ALL,
   READ,
   READ_ALL,
-  READ_EACH,
   UNLOCKED,
 } from "../commands/command_definition.ts";
 import { CommandContext, type KeyRules, type Runners } from "../commands/context/context.ts";
@@ -867,14 +866,13 @@ export class Engine implements Runners {
     return c.wait !== null;
   }
 
-  /** Runs a READ_EACH or CHANGE_EACH command. */
+  /** Runs a READ_EACH command. */
   #runEachKey(command: Command): void {
     const c = this.#context;
     const last = command.lastKeyIn(c.argCount), { repliesPerKey } = command;
     c.count = 0;
-    const isRead = command.kind === READ_EACH;
-    const readsDisk = this.disk !== null && isRead && command.definition.group === "string";
-    if (isRead && this.#runWhole(command, last, readsDisk)) return;
+    const readsDisk = this.disk !== null && command.definition.group === "string";
+    if (this.#runWhole(command, last, readsDisk)) return;
     if (command.begin!(c, Math.floor((last - command.firstKey) / command.keyStep) + 1) === false) {
       return;
     }
@@ -882,13 +880,10 @@ export class Engine implements Runners {
     for (let from = command.firstKey; from <= last; from += step) {
       const to = Math.min(last, from + step - 1);
       this.#repliesOwed = (Math.floor((last - from) / command.keyStep) + 1) * repliesPerKey;
-      if (!isRead) this.#changes.runGroup(command, from, to);
-      else {
-        while (!this.#reads.runGroup(command, from, to)) {
-          if (c.reply.out.fullBytes !== Infinity) return this.#pause(command, from, last);
-          // The command cannot wait for the disk, because part of its reply has been written.
-          this.disk!.loadRequested();
-        }
+      while (!this.#reads.runGroup(command, from, to)) {
+        if (c.reply.out.fullBytes !== Infinity) return this.#pause(command, from, last);
+        // The command cannot wait for the disk, because part of its reply has been written.
+        this.disk!.loadRequested();
       }
       // Only MGET replies before its last key, so only it can fill the output buffer here.
       if (c.reply.out.isFull && to < last) return this.#pause(command, from + step, last);

@@ -72,7 +72,6 @@ export class HeldCommands {
         return true;
       }
       case K.READ_EACH:
-      case K.CHANGE_EACH:
         this.#runEach(command, outputBytesMax);
         return true;
       default:
@@ -117,7 +116,7 @@ export class HeldCommands {
     if (command.begin!(c, Math.floor((last - firstKey) / keyStep) + 1) === false) return;
     for (let key = firstKey; key <= last; key += keyStep) {
       command.each!(c, key);
-      if (command.kind === K.READ_EACH && c.reply.out.segmentBytes > outputBytesMax) break;
+      if (c.reply.out.segmentBytes > outputBytesMax) break;
     }
     command.run(c);
   }

@@ -230,7 +230,7 @@ export class CommandContext extends KeyAccess {
   /** The state that a script has in place of its connection's. */
   readonly script: Pick<Session, "fieldsets"> = { fieldsets: null };
   /**
-   * A counter that `each()` handlers add to, such as the number of keys that DEL has deleted. It is
+   * A counter that `each()` handlers add to, such as the number of keys that EXISTS has found. It is
    * rolled back when a group of keys is read again.
    */
   count = 0;

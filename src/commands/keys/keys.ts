@@ -4,7 +4,7 @@ import { invalidExpire, NOT_AN_INTEGER } from "../../protocol/error_replies.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import {
   CHANGE,
-  CHANGE_EACH,
+  CHANGE_ALL,
   defineCommands,
   keyAt,
   keyRange,
@@ -19,21 +19,23 @@ import { kindOf } from "../value_kinds.ts";
 import { extendExpiry } from "./proxy_renewal.ts";
 import { replyTime, replyTtl } from "./time_to_live.ts";
 
-/** Resets the counter for DEL, EXISTS and TOUCH. */
+/** Resets the counter for EXISTS and TOUCH. */
 function beginCount(c: CommandContext): void {
   c.count = 0;
 }
 
-function delOne(c: CommandContext, index: number): void {
-  if (c.findForWrite(index) === 0) return endLease(c, index);
-  c.remove(index);
-  c.count++;
-}
-
-/** The text protocol replies OK, and RESP replies with the number of keys deleted. */
-function replyDeleted(c: CommandContext): void {
+/** DEL key [key ...]. The text protocol replies OK, and RESP with the number of keys deleted. */
+function del(c: CommandContext): void {
+  let count = 0;
+  for (let index = 1; index < c.argCount; index++) {
+    if (c.findForWrite(index) === 0) endLease(c, index);
+    else {
+      c.remove(index);
+      count++;
+    }
+  }
   if (c.isText) c.reply.ok();
-  else c.reply.integer(c.count);
+  else c.reply.integer(count);
 }
 
 /** EXISTS key [key ...]; a key given twice counts twice. */
@@ -157,10 +159,8 @@ function type(c: CommandContext): void {
 const DELETES_KEYS = {
   syntax: "key...",
   keys: [keyRange(1, -1, "RM delete")],
-  kind: CHANGE_EACH,
-  begin: beginCount,
-  each: delOne,
-  run: replyDeleted,
+  kind: CHANGE_ALL,
+  run: del,
   isOkInText: true,
 } as const;
 
@@ -198,7 +198,7 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     ...DELETES_KEYS,
     name: "del",
-    flags: ["slow", "small_effects"],
+    flags: ["slow", "small_effects", "deletes_keys"],
     family: "delete",
     mergeReplies: "sum",
     complexity: "O(N)",
@@ -208,7 +208,7 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     ...DELETES_KEYS,
     name: "delete",
-    flags: ["slow", "small_effects"],
+    flags: ["slow", "small_effects", "deletes_keys"],
     since: OWN_SINCE,
     complexity: "O(N)",
     summary: "Delete keys, like DEL",
@@ -216,7 +216,7 @@ export const KEY_COMMANDS = defineCommands("generic", [
   {
     ...DELETES_KEYS,
     name: "unlink",
-    flags: ["fast", "slow", "small_effects"],
+    flags: ["fast", "slow", "small_effects", "deletes_keys"],
     family: "delete",
     mergeReplies: "sum",
     since: "4.0.0",

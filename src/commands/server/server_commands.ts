@@ -19,7 +19,11 @@ const FLUSHED_AT_ONCE_MAX = 5000;
 
 /** DBSIZE */
 function dbsize(c: CommandContext): void {
-  c.reply.integer(c.store.entryCounts(c.session.database, listedSlots(c)).entries);
+  // Without the locks, the count could include part of another worker's MSET or transaction.
+  const { entries } = c.store.withWritersPaused(() =>
+    c.store.entryCounts(c.session.database, listedSlots(c))
+  );
+  c.reply.integer(entries);
 }
 
 /**

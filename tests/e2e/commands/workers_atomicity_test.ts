@@ -40,8 +40,8 @@ Deno.test("MGET never sees half of an MSET while both workers do nothing else", 
   await Promise.all([...writers, ...readers]);
 });
 
-Deno.test("MGET never sees half of an MSET, and EXISTS never half of a DEL", async () => {
-  const keys = Array.from({ length: 400 }, (_, i) => `both:${i}`);
+Deno.test("MGET, EXISTS and DBSIZE never see part of an MSET or a DEL", async () => {
+  const keys = Array.from({ length: 1500 }, (_, i) => `both:${i}`);
   assert.equal(plain(await pool[0]!.command("FLUSHALL")), "+OK");
   let writing = true, reads = 0;
   // In pipelines, so that both workers are busy with them at the same time.
@@ -57,13 +57,15 @@ Deno.test("MGET never sees half of an MSET, and EXISTS never half of a DEL", asy
     }
   });
   const readers = pool.slice(6, 14).map(async (client) => {
-    const asked = Array.from({ length: 5 }, () => [["MGET", ...keys], ["EXISTS", ...keys]]).flat();
+    const round = [["MGET", ...keys], ["EXISTS", ...keys], ["DBSIZE"]];
+    const asked = Array.from({ length: 5 }, () => round).flat();
     while (writing) {
       const replies = await client.pipeline(asked);
-      for (let i = 0; i < replies.length; i += 2) {
+      for (let i = 0; i < replies.length; i += round.length) {
         const values = plain(replies[i]!) as (string | null)[];
         assert.equal(new Set(values).size, 1, "all keys hold one value");
         assertAllOrNone(plain(replies[i + 1]!), keys.length, "EXISTS");
+        assertAllOrNone(plain(replies[i + 2]!), keys.length, "DBSIZE");
         reads++;
       }
     }

@@ -29,7 +29,7 @@ Deno.test("definitions have unique names, a summary and a version", () => {
 
 Deno.test("the keys of a definition suit its kind", () => {
   for (const { name, kind, keys, hasOneKey, begin, each } of COMMANDS.all) {
-    const isPerKey = kind === D.READ_EACH || kind === D.CHANGE_EACH;
+    const isPerKey = kind === D.READ_EACH;
     assert.equal(begin !== undefined, isPerKey, name);
     assert.equal(each !== undefined, isPerKey, name);
     if (isPerKey) assert.deepEqual(keys.map(({ search }) => search), [D.RANGE], name);
@@ -51,7 +51,7 @@ Deno.test("a command's key range has the same keys as its specifications", () =>
   const batch = new RequestBatch();
   for (const command of COMMANDS.all) {
     const { name, kind, keys, firstKey, lastKey, keyStep } = command;
-    if (kind === D.READ_EACH || kind === D.CHANGE_EACH) assert.notEqual(lastKey, 0, name);
+    if (kind === D.READ_EACH) assert.notEqual(lastKey, 0, name);
     for (let argCount = 1; lastKey !== 0 && argCount < 9; argCount++) {
       const { count, positions } = findArguments(keys, batch, 0, argCount), range: number[] = [];
       for (let at = firstKey; at <= command.lastKeyIn(argCount); at += keyStep) range.push(at);
