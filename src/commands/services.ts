@@ -123,7 +123,7 @@ export interface Services extends ServerFacts {
   readonly runtimeName: string;
   /** Writes a line to the server log. */
   log(level: "debug" | "info" | "warning" | "error", text: string): void;
-  /** Aborts the process because an invariant is broken. This worker runs nothing further. */
+  /** Exits with 70, because the store has changes that must not be served or logged. */
   abort(error: unknown): never;
   /** Sends the main thread a heartbeat during long work that blocks this worker's event loop. */
   reportAlive(): void;

@@ -29,7 +29,10 @@ export const WITHOUT_FLAG = {
     live: liveTime("ms", 0, LONG_MAX),
     start: 0,
   },
-  /** The time limit of a script. 0 and values above `SCRIPT_MS_MAX` mean `SCRIPT_MS_MAX`. */
+  /**
+   * The time limit of a script that has not written. 0 and values above `SCRIPT_MS_MAX` mean
+   * `SCRIPT_MS_MAX`.
+   */
   scriptMsMax: {
     names: ["busy-reply-threshold", "lua-time-limit"],
     live: liveTime("ms", 0, LONG_MAX),

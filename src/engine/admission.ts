@@ -161,7 +161,9 @@ export class Admission implements Pipeline {
     // a whole, and must not stop midway.
     if (path === IN_EXEC) return null;
     const effects = this.#effects, router = this.#router;
-    const failure = effects !== null && command.mayWrite ? effects.rejectionReason() : null;
+    // Neither must a script that has written, if the WAL fails or the node is deposed meanwhile.
+    const mayFail = command.mayWrite && !(path === IN_SCRIPT && c.script.hasWritten);
+    const failure = effects !== null && mayFail ? effects.rejectionReason() : null;
     const mayRead = !this.#isReplica || !isFromClient || this.#mayReadFromReplica(command);
     if (router !== null && router.isActive) {
       // A redirection takes precedence over the pause, as in Redis, but forwarding must not bypass

@@ -286,10 +286,6 @@ export function scriptTooLong(msMax: number): string {
   return `ERR the script ran for more than busy-reply-threshold, ${msMax} ms`;
 }
 
-export function scriptInterrupted(msMax: number): string {
-  return `ERR the script reached the hard time limit of ${msMax} ms; its earlier writes remain`;
-}
-
 /** The error for a single reply that exceeds the client output limit. */
 export function replyTooLarge(bytesMax: number): string {
   return `TOOLARGE the reply exceeds client-output-bytes-max, which is ${bytesMax} bytes`;

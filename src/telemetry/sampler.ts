@@ -94,7 +94,7 @@ export function startSampling(
   let lastBatches = 0;
   let isEstimating = false, pauseTimer: ReturnType<typeof setTimeout> | undefined;
   // Waiting for a long script's locks would keep this worker from answering SCRIPT KILL.
-  const hasLongScript = () => store.longScripts.list(services.config.workerCount).length > 0;
+  const hasLongScript = () => store.longScripts.hasAny(services.config.workerCount);
   const pause = async () => {
     do {
       await new Promise((resolve) => pauseTimer = setTimeout(resolve, SAMPLE_REST_MS));

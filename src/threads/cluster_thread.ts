@@ -305,6 +305,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   node.start();
   log.watch();
   stopOnRequest(ring, node, connection, () => {
+    // The file is optional, and needs the shards that a script may hold.
+    if (store.longScripts.hasAny(config.workerCount)) return;
     if (hasAccessData()) createAccessSaver(start, "stopping").save();
   });
   return node;

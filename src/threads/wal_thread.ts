@@ -112,7 +112,8 @@ async function run(start: LogThreadStart): Promise<void> {
   await loop.run();
   disk.releaseAll();
   const isWhole = ring.state === LOG_WORKING;
-  if (isWhole) {
+  // These files are optional, and need the shards that a script may hold.
+  if (isWhole && !store.longScripts.hasAny(config.workerCount)) {
     createAccessSaver(start, "stopping").save();
     scope.postMessage({ type: "closed" });
     const graphs = new GraphDirectory(disk, store, () => diskSpaceOf(disk.path).freeBytes);

@@ -227,8 +227,11 @@ export class CommandContext extends KeyAccess {
   loudReply!: ReplyWriter;
   /** True while a script or function runs, and so reads the replies. */
   isInScript = false;
-  /** The state that a script has in place of its connection's. */
-  readonly script: Pick<Session, "fieldsets"> = { fieldsets: null };
+  /** The running script's state. It has fieldsets of its own, in place of its connection's. */
+  readonly script: Pick<Session, "fieldsets"> & { hasWritten: boolean } = {
+    fieldsets: null,
+    hasWritten: false,
+  };
   /**
    * A counter that `each()` handlers add to, such as the number of keys that EXISTS has found. It is
    * rolled back when a group of keys is read again.

@@ -1,8 +1,8 @@
 // Runs scripts and functions atomically, with their effects in one WAL record.
 //
 // A script holds every shard, unless its text shows that all its keys come from KEYS. Memory is
-// checked before its first write. From then on it runs to its end: it may overdraw `maxmemory`, and
-// only the hard time limit stops it.
+// checked before its first write. From then on it runs to its end, and may overdraw `maxmemory`. Its
+// writes cannot be undone, so at the hard time limit the process exits without logging them.
 import { JSON_HANDLERS } from "../../commands/json/json_commands.ts";
 import { TABLE_HANDLERS } from "../../commands/tables/table_commands.ts";
 import * as errors from "../../protocol/error_replies.ts";
@@ -40,7 +40,6 @@ import { FunctionCatalog, type LoadedLibrary } from "./function_catalog.ts";
 import { FunctionLibraries } from "./function_libraries.ts";
 import { runSampleScript } from "./sample_script.ts";
 import { type CachedScript, ScriptCache } from "./script_cache.ts";
-import { stopwatchMs } from "../../runtime/stopwatch.ts";
 import { lateImport } from "../../runtime/late_import.ts";
 
 const importInterpreter = lateImport("Lua", () => import("../../scripts/interpreter.ts"));
@@ -56,6 +55,8 @@ const LONG_MS = 10;
 const CALLS_PER_TIME_CHECK = 16;
 /** After a call whose arguments and reply exceed this size, the time limit is checked again. */
 const LONG_CALL_BYTES = 1_048_576;
+/** The length to which a script's source is cut in the server log. */
+const LOGGED_SOURCE_BYTES_MAX = 500;
 const decoder = new TextDecoder();
 
 export class ScriptRunner implements Scripts, ScriptHost {
@@ -79,16 +80,16 @@ export class ScriptRunner implements Scripts, ScriptHost {
   /** Whether a library is being loaded, which has its own time limit. */
   #isLoading = false;
   /** The following fields describe the running script. */
-  #kind: number = RUNNING_SCRIPT;
   #isReadOnly = false;
-  #hasWritten = false;
+  /** The script, or the name of the function. */
+  #running: CachedScript | string = "";
   #args: ScriptArguments | null = null;
   #beganAtMs = 0;
   #callCount = 0;
   #callBytesMax = 0;
   #errorsBefore = 0;
   #isListedAsLong = false;
-  #isInterrupted = false;
+  #isLoggedAsSlow = false;
   /** Whether the script ended before the first check of the time. */
   #isShort = false;
   #ranOutOfMemory = false;
@@ -169,7 +170,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (analysis.mentionsSwapdb && waitsToSwap(c)) return;
     this.#holdShards(c, analysis.usesOnlyDeclaredKeys ? keyCount : -1);
     if (this.#waitsForDisk(c)) return;
-    this.#begin(c, args);
+    this.#begin(c, script, args);
     reply.mark();
     try {
       interpreter.run(script.compiled, script.sha1, args, reply, analysis);
@@ -195,8 +196,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (traits.mentionsSwapdb && waitsToSwap(c)) return;
     this.#holdShards(c, traits.usesOnlyDeclaredKeys ? keyCount : -1);
     if (this.#waitsForDisk(c)) return;
-    this.#begin(c, args);
-    this.#kind = RUNNING_FUNCTION;
+    this.#begin(c, name, args);
     reply.mark();
     try {
       interpreter.run(callback, name, args, reply, traits);
@@ -378,13 +378,16 @@ export class ScriptRunner implements Scripts, ScriptHost {
     return true;
   }
 
-  #begin(c: CommandContext, args: ScriptArguments): void {
+  #begin(c: CommandContext, running: CachedScript | string, args: ScriptArguments): void {
+    this.#running = running;
     this.#args = args;
     this.#callBytesMax = this.memoryBytesMax;
     this.#databaseNumber = c.session.databaseNumber;
     this.#outer.save(c);
     this.#errorsBefore = c.reply.out.errors.length;
-    this.#hasWritten = this.#ranOutOfMemory = this.#isInterrupted = false;
+    c.script.hasWritten = false;
+    this.#ranOutOfMemory = false;
+    this.#isLoggedAsSlow = false;
     this.#beganAtMs = 0;
     c.isInTransaction = c.isLocked = true;
     c.isInScript = true;
@@ -402,7 +405,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
   #end(c: CommandContext): void {
     const { session } = c;
     this.#isShort = this.#beganAtMs === 0;
-    this.#kind = RUNNING_SCRIPT;
+    this.#running = "";
     this.#outer.restore(c);
     c.isInScript = false;
     c.script.fieldsets = null;
@@ -421,7 +424,7 @@ export class ScriptRunner implements Scripts, ScriptHost {
     this.#effects?.publish();
     this.#reservation.endAtomic();
     this.#shards.release();
-    if (this.#hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
+    if (c.script.hasWritten) this.#metrics.counters[COUNTER.writeGroups]++;
     // Free memory now, so that the client's next attempt can succeed.
     if (this.#ranOutOfMemory) c.staging.reclaim(c.nowMs, 0);
   }
@@ -512,7 +515,8 @@ export class ScriptRunner implements Scripts, ScriptHost {
   }
 
   stopReason(): string | null {
-    const { services, store } = this.#context, nowMs = stopwatchMs();
+    const { services, store, script: { hasWritten } } = this.#context;
+    const nowMs = performance.now();
     services.reportAlive();
     if (this.#beganAtMs === 0) {
       this.#beganAtMs = nowMs;
@@ -523,30 +527,39 @@ export class ScriptRunner implements Scripts, ScriptHost {
     if (this.#isLoading) {
       return nowMs - this.#beganAtMs < LIBRARY_MS_MAX ? null : "ERR FUNCTION LOAD timeout";
     }
-    if (nowMs - this.#beganAtMs < LONG_MS) return null;
+    const tookMs = nowMs - this.#beganAtMs;
+    if (tookMs < LONG_MS) return null;
     if (!this.#isListedAsLong) {
       this.#isListedAsLong = true;
-      const call = wordsOf(this.#args!);
-      store.longScripts.begin(services.workerIndex, this.#kind, Date.now(), call);
+      const kind = typeof this.#running === "string" ? RUNNING_FUNCTION : RUNNING_SCRIPT;
+      store.longScripts.begin(services.workerIndex, kind, Date.now(), wordsOf(this.#args!));
     }
-    const isKillRequested = store.longScripts.note(services.workerIndex, this.#hasWritten);
-    if (isKillRequested && !this.#hasWritten) {
-      return "ERR Script killed by user with SCRIPT KILL...";
-    }
-    const { scriptMsMax } = services.settings;
-    const msMax = scriptMsMax === 0 || this.#hasWritten
-      ? SCRIPT_MS_MAX
-      : Math.min(scriptMsMax, SCRIPT_MS_MAX);
-    if (nowMs - this.#beganAtMs < msMax) return null;
-    if (!this.#hasWritten) return errors.scriptTooLong(msMax);
-    if (!this.#isInterrupted) {
-      services.log(
-        "error",
-        `a script was interrupted after ${msMax} ms; its earlier writes remain`,
+    const isKillRequested = store.longScripts.note(services.workerIndex, hasWritten);
+    if (isKillRequested && !hasWritten) return "ERR Script killed by user with SCRIPT KILL...";
+    const msMax = Math.min(services.settings.scriptMsMax || SCRIPT_MS_MAX, SCRIPT_MS_MAX);
+    if (tookMs < msMax) return null;
+    if (!hasWritten) return errors.scriptTooLong(msMax);
+    this.#reportSlowWriter(tookMs);
+    return null;
+  }
+
+  /** Warns once of a slow script that has written, and ends the process at the hard time limit. */
+  #reportSlowWriter(tookMs: number): void {
+    const { services } = this.#context;
+    const limitS = SCRIPT_MS_MAX / 1000;
+    if (tookMs >= SCRIPT_MS_MAX) {
+      services.abort(
+        `exiting without the writes of a script that has run for ${limitS} s: ` +
+          descriptionOf(this.#running),
       );
     }
-    this.#isInterrupted = true;
-    return errors.scriptInterrupted(msMax);
+    if (this.#isLoggedAsSlow) return;
+    this.#isLoggedAsSlow = true;
+    services.log(
+      "warning",
+      `a slow script has written, so other clients wait for it, for up to ${limitS} s: ` +
+        descriptionOf(this.#running),
+    );
   }
 
   log(level: number, text: string): void {
@@ -571,13 +584,20 @@ export class ScriptRunner implements Scripts, ScriptHost {
 
   /** Stages large values in blocks. Returns false if there is no memory. */
   #prepareWrite(command: Command): boolean {
-    this.#hasWritten = true;
+    this.#context.script.hasWritten = true;
     if (command.valueArgument === 0 || command.appends || this.#reservation.tryToStage(command)) {
       return true;
     }
     this.#ranOutOfMemory = true;
     return false;
   }
+}
+
+/** Identifies a script or function for the server log. Its arguments may be secret. */
+function descriptionOf(running: CachedScript | string): string {
+  if (typeof running === "string") return `function ${running}`;
+  const source = decoder.decode(running.text.slice(0, LOGGED_SOURCE_BYTES_MAX));
+  return `${running.sha1} ${JSON.stringify(source)}`;
 }
 
 function argumentBytes({ argStart, argEnd, argCount }: RequestBatch): number {

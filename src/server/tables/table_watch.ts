@@ -49,7 +49,7 @@ export class TableWatch {
       sliceMs: SLICE_MS,
       pause: () => services.yieldToClients(),
       // Waiting for a long script's locks would keep this worker from answering SCRIPT KILL.
-      isCancelled: () => store.longScripts.list(services.config.workerCount).length > 0,
+      isCancelled: () => store.longScripts.hasAny(services.config.workerCount),
     });
     this.#isUpdating = false;
     if (tables === undefined) return;

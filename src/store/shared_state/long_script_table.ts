@@ -69,6 +69,11 @@ export class LongScriptTable {
     }
   }
 
+  /** Whether any worker runs a long script, which may hold its shards for minutes. */
+  hasAny(workerCount: number): boolean {
+    return this.list(workerCount).length > 0;
+  }
+
   list(workerCount: number): LongScript[] {
     const words = this.#words, found: LongScript[] = [];
     for (let worker = 0; worker < workerCount; worker++) {

@@ -18,6 +18,8 @@ export class NodeGroup implements AsyncDisposable {
   urls: string;
   /** The main module of another version, for new nodes. */
   mainPath: string | null = null;
+  /** The modules that new nodes load first. */
+  preloads: readonly string[] = [];
   /** The runtime of new nodes, instead of the selected one. */
   runtime: RuntimeName | undefined;
 
@@ -40,6 +42,7 @@ export class NodeGroup implements AsyncDisposable {
       env: { MAYFLY_CLUSTER: this.urls },
       workers: 1,
       runtime: this.runtime,
+      preloads: this.preloads,
       ...this.mainPath === null ? {} : { mainPath: this.mainPath },
       ...this.clock === null ? {} : { clock: this.clock },
       ...port,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { COMMANDS } from "../../../src/commands/table.ts";
 import { cpuMs } from "../../support/cpu_time.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
+import { command, ReplayedPath } from "../../support/engine/replayed_path.ts";
 
 /** A path whose worker has run its first script. */
 async function scriptPath(): Promise<EnginePath> {
@@ -56,4 +57,17 @@ Deno.test("no command makes a script wait, or replies later", async () => {
       assert.equal(path.replies(`EVAL "redis.pcall(${words}) return 7" 0\r\n`), ":7\r\n", words);
     }
   }
+});
+
+Deno.test("a failure of the WAL rejects a script's first write, but no later one", async () => {
+  const replayed = new ReplayedPath();
+  const { scripts, services } = replayed.path.engine;
+  await scripts.prepare();
+  services.log = () => replayed.suspend("the disk has failed");
+  const fail = "redis.log(redis.LOG_WARNING, 'now')";
+  const run = (script: string): string => replayed.run(command("EVAL", script, 0));
+  const transfer = `redis.call('DECRBY', 'from', 40) ${fail} return redis.call('INCRBY', 'to', 40)`;
+  assert.equal(run(transfer), ":40\r\n");
+  assert.match(run(transfer), /the disk has failed/);
+  assert.equal(replayed.run(command("MGET", "from", "to")), "*2\r\n$3\r\n-40\r\n$2\r\n40\r\n");
 });
