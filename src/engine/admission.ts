@@ -78,6 +78,8 @@ export class Admission implements Pipeline {
   #isCutOff = false;
   #logState = LOG_OK;
   #isPaused = false;
+  /** Whether writes wait until earlier keyspace events have been sent. */
+  #awaitsEvents = false;
 
   constructor(
     context: CommandContext,
@@ -100,7 +102,8 @@ export class Admission implements Pipeline {
 
   /** Reads the server's state once for the commands up to `end()`. */
   begin(): void {
-    const { settings, cluster } = this.#context.services;
+    const { settings, cluster, messages } = this.#context.services;
+    this.#awaitsEvents = messages.delaysWrites;
     this.#isLoading = settings.state === ProcessState.STARTING;
     this.#isReplica = this.#router !== null && this.#router.isReplica;
     this.#isCutOff = this.#isReplica && cluster?.facts?.isDown === true;
@@ -190,6 +193,9 @@ export class Admission implements Pipeline {
     if (this.#isPaused && path !== IN_SCRIPT) {
       const wait = this.#checkPause(command, path);
       if (wait !== null) return wait;
+    }
+    if (this.#awaitsEvents && path === FROM_CLIENT && (command.mayWrite || command === EXEC)) {
+      return Wait.toRetry(RESOURCE, c.services.messages.sent());
     }
     if (!command.mayWrite) return command === EXEC ? this.#beginExec() : null;
     // A blocking pop must not run for a client that may be gone. The engine cancels this wait at

@@ -13,13 +13,7 @@ import { MemoryReservation } from "./memory_reservation.ts";
 import { FROM_CLIENT, QUEUEING } from "./entry_path.ts";
 import type { Decision, ReadDependencies, Router } from "./router.ts";
 import type { Command } from "../commands/command.ts";
-import {
-  CHANGE,
-  CHANGE_ALL,
-  READ,
-  READ_ALL,
-  UNLOCKED,
-} from "../commands/command_definition.ts";
+import { CHANGE, CHANGE_ALL, READ, READ_ALL, UNLOCKED } from "../commands/command_definition.ts";
 import { CommandContext, type KeyRules, type Runners } from "../commands/context/context.ts";
 import { ReplyMemory } from "../commands/context/reply_memory.ts";
 import { COALESCED, Wait, WORK } from "../commands/context/wait.ts";
@@ -270,8 +264,10 @@ export class Engine implements Runners {
     });
   }
 
-  whenWritable(): Promise<void> {
-    return this.#admission.pause.whenWritable();
+  async whenWritable(): Promise<void> {
+    const { messages } = this.services;
+    if (messages.delaysWrites) await messages.sent();
+    await this.#admission.pause.whenWritable();
   }
 
   #followSettings(): void {

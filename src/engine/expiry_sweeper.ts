@@ -65,6 +65,8 @@ export interface SweeperParts {
   readonly elapsedMs: () => number;
   /** Calls back once, after the worker has polled its sockets and served the ready ones. */
   readonly onTurnEnd: (callback: () => void) => void;
+  /** Whether expiry should wait, because the keyspace events of earlier keys are still queued. */
+  readonly awaitsEvents?: () => boolean;
   /** Receives the duration of each slice. */
   readonly onSlice: (tookMs: number) => void;
 }
@@ -154,8 +156,8 @@ export class ExpirySweeper {
    * because a later record may extend a TTL.
    */
   get #isOn(): boolean {
-    const { settings, nowMs } = this.#parts;
-    return settings.isActiveExpire && !settings.isReplaying &&
+    const { settings, nowMs, awaitsEvents } = this.#parts;
+    return settings.isActiveExpire && awaitsEvents?.() !== true && !settings.isReplaying &&
       settings.state !== ProcessState.STARTING &&
       !(settings.pauseEndsAtMs > nowMs());
   }

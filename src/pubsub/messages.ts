@@ -5,6 +5,7 @@ import { globMatches } from "../bytes/glob.ts";
 import { latin1, latin1Bytes } from "../bytes/latin1.ts";
 import type { TextBuffer } from "../bytes/text_buffer.ts";
 import type { Settings } from "../config/settings.ts";
+import { EVENTS_WAITING_BYTES_MAX, MESSAGES_WAITING_BYTES_MAX } from "../limits.ts";
 import type { Bus } from "../process/bus.ts";
 import type { InboxReader } from "../process/inbox_reader.ts";
 import { TOPIC } from "../process/topics.ts";
@@ -13,6 +14,7 @@ import type { Store } from "../store/store.ts";
 import { COUNTER, type WorkerMetrics } from "../telemetry/metrics.ts";
 import type { MessageNumbers } from "../telemetry/server_facts.ts";
 import { KeyEvents } from "./key_events.ts";
+import { LossNotices } from "./loss_notices.ts";
 import { PatternTable } from "./pattern_table.ts";
 import { type MessagesMemory, TRACKERS } from "./messages_memory.ts";
 import { NameTable, type NameVisitor } from "./name_table.ts";
@@ -47,6 +49,7 @@ export class Messages {
   readonly #words: Int32Array;
   readonly #interestLock: SharedLock;
   readonly #subscribers = new Subscribers();
+  readonly #lossNotices: LossNotices;
   readonly #inbox: InboxReader;
   readonly #workerIndex: number;
   readonly #metrics: WorkerMetrics;
@@ -91,6 +94,7 @@ export class Messages {
     this.outgoing = new Outgoing(bus.outbox, new SharedLock(this.#words, ORDER), (bytes, end) => {
       this.#deliver(bytes, 0, end);
     });
+    this.#lossNotices = new LossNotices(this.outgoing, workerCount);
     this.tracking = new Tracking({
       outgoing: this.outgoing,
       bus,
@@ -266,6 +270,11 @@ export class Messages {
     return this.outgoing.isFull;
   }
 
+  /** Whether writes should wait for `sent()`, so that their keyspace events find space. */
+  get delaysWrites(): boolean {
+    return this.isFull && this.#settings.eventClasses !== 0;
+  }
+
   /** Resolves once all queued messages have been sent. */
   sent(): Promise<void> {
     return this.outgoing.sent();
@@ -328,15 +337,27 @@ export class Messages {
   }
 
   /**
-   * Publishes a keyspace event. A shard is locked, so it cannot wait, and drops the event if the
-   * queue is full.
+   * Publishes a keyspace event. A shard is locked, so it cannot wait. Beyond a full queue, events may
+   * take as much as a subscriber may leave unread. The subscribers of any further one are
+   * disconnected.
    */
   #publishEvent({ bytes, view, length }: TextBuffer, channelBytes: number): void {
-    if (this.isFull) {
-      this.#metrics.counters[COUNTER.messagesLeftOut]++;
-      return;
+    const burstBytes = Math.min(this.#settings.subscriberOutputBytesMax, EVENTS_WAITING_BYTES_MAX);
+    if (this.outgoing.waitingBytes > MESSAGES_WAITING_BYTES_MAX + burstBytes) {
+      this.#loseEvent(bytes.subarray(0, channelBytes), view);
+    } else this.#send(CHANNEL, bytes, view, 0, channelBytes, bytes, channelBytes, length);
+  }
+
+  #loseEvent(channel: Uint8Array, view: DataView): void {
+    this.#metrics.counters[COUNTER.messagesLeftOut]++;
+    if (this.subscriberCount(CHANNEL, view, 0, channel.length) > 0) {
+      this.#lossNotices.add(CHANNEL, channel);
     }
-    this.#send(CHANNEL, bytes, view, 0, channelBytes, bytes, channelBytes, length);
+    for (const { name } of this.#patternNames.current(PATTERN).values()) {
+      if (globMatches(name, channel, false, 0, channel.length)) {
+        this.#lossNotices.add(PATTERN, name);
+      }
+    }
   }
 
   /** Sends a message that was published on another node. */

@@ -61,9 +61,13 @@ export class Outgoing {
     this.#isTarget = new Uint8Array(outbox.others.length + 1);
   }
 
+  get waitingBytes(): number {
+    return this.#writer.length + this.#framesBytes;
+  }
+
   /** Whether the queue is so long that publishers should wait if they can. */
   get isFull(): boolean {
-    return this.#writer.length + this.#framesBytes > MESSAGES_WAITING_BYTES_MAX;
+    return this.waitingBytes > MESSAGES_WAITING_BYTES_MAX;
   }
 
   /** Whether messages have been collected, and a microtask is about to send them. */

@@ -12,6 +12,7 @@ import {
   type MessageRun,
   TEXT,
 } from "./message_formats.ts";
+import { LOSS_NOTICE } from "./loss_notices.ts";
 import { MessageReader, MessageWriter } from "./message_frame.ts";
 import { CHANNEL, type NameKind, PATTERN, SHARD_CHANNEL, type Subscriber } from "./subscriber.ts";
 
@@ -135,7 +136,11 @@ export class Subscribers {
     let count = 0;
     this.#queuedBytesMax = waitingBytesMax + SOCKET_BYTES_MAX;
     this.#bytesLeft = Math.max(DELIVERY_BYTES_MAX, waitingBytesMax * FORMAT_COUNT);
-    while (reader.read()) if (!others.take(reader)) count += this.#deliver(reader, null);
+    while (reader.read()) {
+      if (others.take(reader)) continue;
+      if (reader.kind >= LOSS_NOTICE) this.#takeLossNotice(reader);
+      else count += this.#deliver(reader, null);
+    }
     for (const subscriber of pending) subscriber.send(waitingBytesMax);
     pending.length = 0;
     return count;
@@ -229,13 +234,25 @@ export class Subscribers {
       const part = queuedBytes > this.#queuedBytesMax
         ? null
         : encoded[format] ??= this.#encode(format, subscription);
-      if (subscriber.enqueue(part ?? NOTHING)) this.#pending.push(subscriber);
-      if (part !== null) continue;
-      subscriber.queuedBytes = Infinity;
-      this.#dropped++;
+      if (part === null) this.#drop(subscriber);
+      else if (subscriber.enqueue(part)) this.#pending.push(subscriber);
     }
     for (let format = 0; format < FORMAT_COUNT; format++) encoded[format] = null;
     return subscribers.size;
+  }
+
+  #takeLossNotice({ bytes, kind, channelStart, dataStart }: MessageReader): void {
+    const subscription = this.#find(kind - LOSS_NOTICE, bytes, channelStart, dataStart);
+    for (const subscriber of subscription?.subscribers ?? []) {
+      if (subscriber.queuedBytes !== Infinity) this.#drop(subscriber);
+    }
+  }
+
+  /** Has a subscriber that misses a message disconnected at the end of the current delivery. */
+  #drop(subscriber: Subscriber): void {
+    if (subscriber.enqueue(NOTHING)) this.#pending.push(subscriber);
+    subscriber.queuedBytes = Infinity;
+    this.#dropped++;
   }
 
   /** Encodes the messages in one format. Returns null if there is no memory for them. */

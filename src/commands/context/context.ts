@@ -216,7 +216,7 @@ export interface Runners {
    * or the cache rules.
    */
   announceSettings(): void;
-  /** Resolves when no CLIENT PAUSE forbids changes. */
+  /** Resolves when no CLIENT PAUSE forbids changes, and their keyspace events have space. */
   whenWritable(): Promise<void>;
 }
 

@@ -111,7 +111,7 @@ export const COUNTER_ROWS = {
     info: "messages_published", prometheus: "mayfly_messages_published_total", history: "messagesPerS" },
   messagesDelivered: { help: "Messages delivered, counted per subscriber.",
     info: "messages_delivered", prometheus: "mayfly_messages_delivered_total", history: "deliveredPerS" },
-  messagesLeftOut: { help: "Keyspace notifications that were dropped.", info: "keyspace_events_left_out" },
+  messagesLeftOut: { help: "Keyspace events without space, whose subscribers were disconnected.", info: "keyspace_events_left_out" },
 
   // `upstream_rows.ts` publishes these while the model proxy is on.
   proxy2xx: {}, proxy3xx: {}, proxy4xx: {}, proxy5xx: {}, inference5xx: {}, inferenceOther: {},
