@@ -31,8 +31,15 @@ import type { SlotTableEntry } from "./migration/slot_table.ts";
 import { NodeHealth } from "./node_health.ts";
 import type { NodeOptions } from "./node_options.ts";
 import { Applier } from "./replication/applier.ts";
-import { type Batch, BATCH_CATALOG, BATCH_SLOTS, decodeText } from "./replication/batch.ts";
+import {
+  type Batch,
+  BATCH_CATALOG,
+  BATCH_HEADER_BYTES,
+  BATCH_SLOTS,
+  decodeText,
+} from "./replication/batch.ts";
 import { Batcher } from "./replication/batcher.ts";
+import { DatabaseSwaps } from "./replication/database_swaps.ts";
 import { GroupMember } from "./replication/group_member.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LogDriver } from "./replication/log_driver.ts";
@@ -65,8 +72,10 @@ export class Node implements StateActions {
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
   readonly #sender: BatchSender;
+  readonly #swaps: DatabaseSwaps;
   readonly #applier: Applier;
   readonly #catalog: Catalog;
+  readonly #age: LogAge;
   readonly #compactor: LogCompactor;
   readonly #clients: ClientAccess;
   readonly #packing: RowPacking;
@@ -94,7 +103,8 @@ export class Node implements StateActions {
   constructor(options: NodeOptions) {
     const { node, group, log, ring, clusterState } = options, driver = new LogDriver(log, nowMs);
     this.#options = options;
-    this.#applier = new Applier(options.store, options.loader);
+    this.#swaps = new DatabaseSwaps(options);
+    this.#applier = new Applier(options.store, options.loader, this.#swaps);
     this.#packing = new RowPacking(options);
     this.#clients = new ClientAccess(options);
     const catalog = this.#catalog = new Catalog({
@@ -285,7 +295,7 @@ export class Node implements StateActions {
       const error = this.#applier.apply(batch);
       // Skipping a change would make this node diverge for good.
       if (error !== null) return onBroken(`cannot apply a record of the replication log: ${error}`);
-      this.#applyDatabaseTable();
+      this.#age.addBatch(sequence, batch.end - batch.start, batch.groups, batch.clockMs);
     }
     this.#health.committedAtMs = nowMs();
     clusterState.expiryBoundMs = fromWallMs(batch.oldestMs);
@@ -446,7 +456,7 @@ export class Node implements StateActions {
       ? "the replication log does not continue the snapshot"
       : null;
     this.#loadedSequence = position;
-    this.#applyDatabaseTable();
+    this.#swaps.publish();
     this.slots.load(slots ?? seed?.slots ?? null);
     this.#isFromBackup = seed?.catalog !== undefined;
     if (seed?.catalog !== undefined) this.#catalog.apply(seed.catalog);
@@ -491,18 +501,6 @@ export class Node implements StateActions {
     this.slots.apply(JSON.parse(text));
     this.#slotsAnnouncedAtMs = -Infinity;
     if (this.#clients.isReady) queueMicrotask(() => this.#beat());
-  }
-
-  /** Publishes a replicated SWAPDB. */
-  #applyDatabaseTable(): void {
-    const { loader, settings, store } = this.#options, { table } = loader;
-    if (table === null) return;
-    store.withAllLocked(() => {
-      const swapped = table.filter((database, number) => database !== settings.databaseAt(number));
-      settings.setDatabaseTable(table);
-      for (const database of swapped) store.listeners.replaced(database);
-    });
-    loader.table = null;
   }
 
   #installCatalog(update: CatalogUpdate): void {

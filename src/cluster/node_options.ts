@@ -25,6 +25,7 @@ export interface NodeOptions extends HeartbeatOptions {
   readonly effects: EffectRecorder;
   readonly loader: ReplicaLoader;
   readonly settings: Settings;
+  readonly workerCount: number;
   readonly clock: Clock;
   /** Resolves to true once each worker has finished its running commands and sent due replies. */
   readonly awaitWorkers: (timeoutMs: number) => Promise<boolean>;

@@ -414,12 +414,12 @@ export class Settings {
     return this.hasSleepingTicker && Atomics.exchange(this.#int32, HAS_SLEEPING_TICKER, 0) !== 0;
   }
 
-  /** Whether a worker has raised the barrier of `swap_barrier.ts`. */
+  /** Whether a thread has raised the barrier of `swap_barrier.ts`. */
   get isSwapping(): boolean {
     return Atomics.load(this.#int32, IS_SWAPPING) !== 0;
   }
 
-  /** Sets `isSwapping`. Returns false if another worker has done so. */
+  /** Sets `isSwapping`. Returns false if another thread has done so. */
   beginSwap(): boolean {
     return Atomics.exchange(this.#int32, IS_SWAPPING, 1) === 0;
   }

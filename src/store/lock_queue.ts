@@ -107,7 +107,7 @@ export class LockQueue {
     use: (holdMs: number) => Result,
   ): Promise<Result> {
     const startMs = performance.now();
-    lock.beforeBlocking.add(this.#giveUp);
+    lock.beforeBlocking.add(this.giveUp);
     for (let waits = 0;; waits++) {
       const busy = shards.find((shard) => !this.#reserve(shard));
       if (busy === undefined) break;
@@ -118,7 +118,7 @@ export class LockQueue {
       await lock.requestReservation(busy.words);
       this.#endRequest();
     }
-    lock.beforeBlocking.delete(this.#giveUp);
+    lock.beforeBlocking.delete(this.giveUp);
     this.#reserved.clear();
     const holdMs = HOLD_MS_MIN + (performance.now() - startMs) * HOLD_FRACTION;
     return this.#runReserved(shards, mode, () => use(Math.min(holdMs, HOLD_MS_MAX)));
@@ -145,7 +145,7 @@ export class LockQueue {
   }
 
   /** Makes the waiting work start again, because this thread would otherwise wait for itself. */
-  readonly #giveUp = (): void => {
+  readonly giveUp = (): void => {
     this.#endRequest();
     this.#releaseFrom(0);
   };

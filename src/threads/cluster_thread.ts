@@ -218,6 +218,7 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     effects: new EffectRecorder(store, ring),
     loader,
     settings,
+    workerCount: config.workerCount,
     clock,
     clusterState,
     versions: new SharedVersions(start.versionsMemory!),

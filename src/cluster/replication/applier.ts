@@ -8,10 +8,11 @@
 // also breaks when its slot leaves or its node reloads, and leases end when their slot returns.
 import { RECORD_BYTES_MAX, WORD_PADDING_BYTES } from "../../limits.ts";
 import type { ReplicaLoader } from "../../persistence/replica_loader.ts";
-import { SET_HASHES } from "../../wal/effect_kinds.ts";
+import { DATABASES, SET_HASHES } from "../../wal/effect_kinds.ts";
 import { EffectReader } from "../../wal/encoding/effect_reader.ts";
 import { paddedTo8, RECORD_HEADER_BYTES, recordBytes } from "../../wal/record.ts";
 import { type Batch, BATCH_PART, type Epoch, isSameEpoch } from "./batch.ts";
+import type { DatabaseSwaps } from "./database_swaps.ts";
 import { allocateRecord, freeRecord } from "./record_memory.ts";
 import type { Store } from "../../store/store.ts";
 
@@ -40,13 +41,15 @@ class RecordBytes {
 export class Applier {
   readonly #store: Store;
   readonly #loader: ReplicaLoader;
+  readonly #swaps: Pick<DatabaseSwaps, "run">;
   /** Reused for every batch of whole records. */
   readonly #batch = new RecordBytes(new Uint8Array(RECORD_BYTES_MAX + WORD_PADDING_BYTES));
   /** The record that is arriving in parts, and their epoch. */
   #partial: RecordBytes | null = null;
   #epoch: Epoch | null = null;
 
-  constructor(store: Store, loader: ReplicaLoader) {
+  constructor(store: Store, loader: ReplicaLoader, swaps: Pick<DatabaseSwaps, "run">) {
+    this.#swaps = swaps;
     this.#store = store;
     this.#loader = loader;
   }
@@ -91,11 +94,25 @@ export class Applier {
   /** A record with several effects or rows is applied with all shards locked, so it appears atomically. */
   #applyRecord({ bytes, view, reader }: RecordBytes, start: number, end: number): string | null {
     if (start === end) return null;
-    const loader = this.#loader, take = () => loader.take(bytes, view, start, end);
-    if (reader.next(start, end) === end && reader.kind !== SET_HASHES) return take();
+    const loader = this.#loader;
+    const isSingle = reader.next(start, end) === end;
+    if (isSingle && reader.kind !== SET_HASHES && reader.kind !== DATABASES) {
+      return loader.take(bytes, view, start, end);
+    }
     // Buffered puts belong to earlier records, so they are stored first.
-    return loader.endFrame() ?? this.#store.changeAtomically(() => take() ?? loader.endFrame());
+    const problem = loader.endFrame();
+    if (problem !== null) return problem;
+    const take = (): string | null => loader.take(bytes, view, start, end) ?? loader.endFrame();
+    return hasSwap(reader, start, end) ? this.#swaps.run(take) : this.#store.changeAtomically(take);
   }
+}
+
+function hasSwap(reader: EffectReader, start: number, end: number): boolean {
+  for (let at = start; at >= 0 && at < end;) {
+    at = reader.next(at, end);
+    if (reader.kind === DATABASES) return true;
+  }
+  return false;
 }
 
 /** Allocates the buffer for the record that starts in this part. Null if it has no valid header. */

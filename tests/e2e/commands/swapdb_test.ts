@@ -1,7 +1,9 @@
 // suite: long
-// SWAPDB is atomic for the clients of other workers.
+// SWAPDB is atomic for the clients of other workers, and for those of a replica.
 import assert from "node:assert/strict";
 import { connect, plain } from "../../support/clients/resp_client.ts";
+import { needs } from "../../support/needs.ts";
+import { NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
 
 const SWAPS = 150, CLIENTS = 3;
@@ -37,3 +39,29 @@ for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
     assert.equal(plain(await swapper.command("DBSIZE")), 0);
   });
 }
+
+Deno.test("a replica's clients see no such flush either", needs("nats-server"), async (test) => {
+  await using group = await NodeGroup.start();
+  const [primary, replica] = await group.addPair("--workers", "2");
+  using swapper = await connect(primary.port);
+  const setUp = [["SET", "key", "value"], ["SELECT", "1"], ["FUNCTION", "LOAD", LIBRARY]];
+  await swapper.pipeline(setUp);
+  await untilReply(replica, /^value$/, "GET", "key");
+  for (const [name, commands] of Object.entries(SWAPS_AND_FLUSHES)) {
+    await test.step(name, async () => {
+      const seen = new Set<unknown>();
+      const probes = Array(500).fill(["GET", "key"]);
+      const clients = Promise.all(Array.from({ length: CLIENTS }, async () => {
+        using client = await connect(replica.port);
+        while (!seen.has(name)) {
+          for (const reply of await client.pipeline(probes)) seen.add(plain(reply));
+        }
+      }));
+      for (let i = 0; i <= SWAPS; i++) {
+        await swapper.pipeline([["SET", "key", i < SWAPS ? "value" : name], ...commands]);
+      }
+      await clients;
+      assert.ok(!seen.has(null));
+    });
+  }
+});

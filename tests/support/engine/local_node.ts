@@ -192,6 +192,7 @@ export class LocalNode {
       parts: new StoreParts(store, locks),
       store,
       settings,
+      workerCount: 1,
       clock,
       clusterState,
       loader,

@@ -121,7 +121,7 @@ Deno.test("Batcher cuts a record above 2 GiB into parts", () => {
 
 Deno.test("Applier accepts the first part of a record above 2 GiB", () => {
   const store = new Store(openStore().memory);
-  const applier = new Applier(store, new ReplicaLoader(store, 1024));
+  const applier = new Applier(store, new ReplicaLoader(store, 1024), { run: (apply) => apply() });
   const bytes = new Uint8Array(
     Int32Array.of(recordFirstWord(FAR, false), recordSecondWord(FAR)).buffer,
   );

@@ -39,7 +39,7 @@ function createNode() {
     createStoreMemory({ maxmemoryBytes: 2 ** 24, maxValueBytes: 2 ** 20 }),
   );
   const store = new Store(access.memory), loader = new ReplicaLoader(store, 1024);
-  const applier = new Applier(store, loader), warnings: string[] = [];
+  const applier = new Applier(store, loader, { run: (apply) => apply() }), warnings: string[] = [];
   loader.longNames.onWarning = (text) => warnings.push(text);
   const get = (key: string) => {
     const value = access.get(key);
