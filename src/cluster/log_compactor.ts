@@ -8,7 +8,13 @@
 import { CLUSTER_COMPACT_BYTES_MIN, CLUSTER_COMPACT_RECORDS_MIN, DOWN_MS } from "../limits.ts";
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";
-import { type GivesWay, StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
+import type { LogAge } from "./log_age.ts";
+import {
+  type GivesWay,
+  LOG_SHARE,
+  StorageFull,
+  type StorageUsage,
+} from "./migration/group_snapshots.ts";
 import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
 import type { NodeOptions } from "./node_options.ts";
 import type { CommittedRecord } from "./replication/batch.ts";
@@ -62,12 +68,18 @@ const EXHAUSTED_MS = 5000;
 /** A wait for space is over if no writer has reported it for this long. */
 const WAIT_OVER_MS = 1000;
 
-/** Nobody waits for a routine snapshot, which only shortens the log. */
-type Need = "awaited" | "routine";
+/**
+ * Nobody waits for a routine snapshot, which only shortens the log, or for an optional one, which
+ * only removes old changes from it.
+ */
+type Need = "awaited" | "routine" | "optional";
 
-export interface CompactorOptions
-  extends
-    Pick<NodeOptions, "snapshots" | "ring" | "log" | "usage" | "store" | "settings" | "serverLog"> {
+export interface CompactorOptions extends
+  Pick<
+    NodeOptions,
+    "snapshots" | "ring" | "log" | "usage" | "store" | "settings" | "serverLog" | "clock"
+  > {
+  readonly age: LogAge;
   readonly member: GroupMember;
   readonly sender: BatchSender;
   readonly heartbeats: Heartbeats;
@@ -122,13 +134,14 @@ export class LogCompactor {
 
   /** Finishes any cleanup and trimming that the previous primary left undone. */
   becomePrimary(): void {
-    const { snapshots, sender } = this.#options;
+    const { snapshots, sender, age } = this.#options;
     this.shortage = null;
     this.#snapshotSequence = -1;
     this.#failures = this.#retryAtMs = 0;
     this.#runInBackground("clean up JetStream", async () => {
       const latest = await snapshots.latest(), position = latest?.records?.at(-1);
       this.#snapshotBytes = latest?.bytes ?? 0;
+      if (position !== undefined) age.cover(position.sequence);
       await snapshots.cleanUp({ keepsRenewals: true, confirm: () => sender.flush() });
       if (position !== undefined) await this.#trim(position);
       await this.#pollUsage();
@@ -232,7 +245,16 @@ export class LogCompactor {
     const hasGrown = logBytes + ring.patchReplayBytes >=
         factor * Math.max(CLUSTER_COMPACT_BYTES_MIN, this.#snapshotBytes) ||
       logRecords >= factor * Math.max(CLUSTER_COMPACT_RECORDS_MIN, recordsMin);
-    return hasGrown ? "routine" : null;
+    if (hasGrown) return "routine";
+    return this.#options.age.rule.isDue && this.#fitsSnapshot() ? "optional" : null;
+  }
+
+  /** Whether the known limits leave space for the next snapshot beside the last one. */
+  #fitsSnapshot(): boolean {
+    const { logBytesMax } = this.#usage;
+    const bytes = this.#snapshotBytes + this.#nextSnapshotBytes(dataBoundsOf(this.#options.store));
+    return this.#hasPolled && this.#freeLogBytes(WRITABLE_SHARE) > 0 &&
+      bytes <= logBytesMax * (1 / LOG_SHARE - 1);
   }
 
   /**
@@ -276,13 +298,14 @@ export class LogCompactor {
   #compact(need: Need): Promise<void> {
     const roomBytesMin = UNHURRIED_SHARE * this.#roomBytes;
     const givesWay = (): boolean =>
-      need === "routine" && this.#pendingTasks === 1 && this.#roomBytes >= roomBytesMin;
+      need !== "awaited" && this.#pendingTasks === 1 && this.#roomBytes >= roomBytesMin;
     const openGate = this.#options.store.renameGate.close();
-    return this.#saveAndTrim(openGate, givesWay).finally(openGate);
+    return this.#saveAndTrim(need, openGate, givesWay).finally(openGate);
   }
 
-  async #saveAndTrim(onScanned: () => void, givesWay: GivesWay): Promise<void> {
-    const { snapshots, member, sender, slots, catalog, store, ring } = this.#options;
+  async #saveAndTrim(need: Need, onScanned: () => void, givesWay: GivesWay): Promise<void> {
+    const { snapshots, member, sender, slots, catalog, store, ring, age, clock } = this.#options;
+    const beganAtMs = clock.readWallMs();
     const isPrimary = () => member.role === "primary";
     if (!isPrimary() || !await commitRenames(store, sender)) throw new Error(NOT_PRIMARY);
     ring.resetPatched();
@@ -303,10 +326,15 @@ export class LogCompactor {
       this.#snapshotSequence = last.sequence;
       await this.#waitForReplicas(last.sequence);
       await this.#trim(last);
+      age.cover(last.sequence, beganAtMs);
+      age.rule.rest(clock.readWallMs() - beganAtMs, false);
       this.#setShortage(null);
       this.#failures = this.#retryAtMs = 0;
       await snapshots.cleanUp({ keepsRenewals: false, confirm: () => sender.flush() });
     } catch (error) {
+      age.rule.rest(clock.readWallMs() - beganAtMs, true);
+      // The log has space, so writes need not depend on an optional snapshot.
+      if (need === "optional") throw error;
       if (error instanceof StorageFull) this.#setShortage(error.message);
       this.#failure = (error as Error).message;
       this.#failedAtBytes = this.#options.store.uncompressedBytes();

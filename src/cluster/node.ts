@@ -15,6 +15,7 @@
 // returns.
 import { fromWallMs, toWallMs } from "../clock.ts";
 import { HEARTBEAT_MS, MANDATE_MS, NODE_TICK_MS, RELOAD_MS, SUSPECT_MS } from "../limits.ts";
+import { SnapshotAge } from "../persistence/snapshot_age.ts";
 import { FIRST_FORMAT_LEVEL } from "../process/format_levels.ts";
 import * as states from "../process/shared_cluster_state.ts";
 import { BackupSource } from "./backup_source.ts";
@@ -23,6 +24,7 @@ import { Catalog } from "./catalog.ts";
 import { ClientAccess } from "./client_access.ts";
 import { FormatGuard } from "./format_guard.ts";
 import { type InitialState, loadInitialState } from "./initial_state.ts";
+import { LogAge } from "./log_age.ts";
 import { LogCompactor } from "./log_compactor.ts";
 import type { CatalogUpdate } from "./migration/definitions.ts";
 import { SnapshotCorrupt } from "./migration/group_snapshots.ts";
@@ -145,8 +147,11 @@ export class Node implements StateActions {
       catalogVersion: () => this.#catalogVersion ?? -1,
       installCatalog: (update) => this.#installCatalog(update),
     });
+    this.#age = new LogAge(new SnapshotAge(ring, options.settings, options.clock));
+    options.loader.onFlush = () => ring.noteFlush();
     this.#compactor = new LogCompactor({
       ...options,
+      age: this.#age,
       member,
       sender,
       heartbeats,
@@ -283,7 +288,7 @@ export class Node implements StateActions {
 
   // ---- StateActions -----------------------------------------------------------------------------
 
-  apply(_sequence: number, batch: Batch): void {
+  apply(sequence: number, batch: Batch): void {
     this.#reloadIfDirty();
     if (!this.#isClean) return;
     const { clusterState, onBroken } = this.#options;
@@ -306,12 +311,14 @@ export class Node implements StateActions {
     if (this.#heartbeats.isPolled) queueMicrotask(() => this.#heartbeats.report());
   }
 
-  accept(): void {
+  accept(sequence: number): void {
     const { ring, clusterState, settings } = this.#options;
     this.#sender.commit((batch, record) => {
       if (record?.kind === BATCH_SLOTS) this.#applySlots(record.text);
       this.#compactor.addBatch(batch?.bytes.length ?? record?.text.length ?? 0);
-      if (batch === null || batch.cursor === null) return;
+      if (batch === null) return;
+      this.#age.addBatch(sequence, batch.bytes.length - BATCH_HEADER_BYTES, batch.groups);
+      if (batch.cursor === null) return;
       ring.setSynced(batch.cursor);
       this.#heartbeats.accept(batch.cursor);
     });

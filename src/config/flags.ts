@@ -834,6 +834,14 @@ export const FLAGS = {
     fallback: "100",
     help: "time between syncs, which a power failure can lose",
   },
+  "snapshot-age": {
+    ...duration("s", 0, SECONDS_MAX),
+    field: "snapshotAgeS",
+    parameter: "snapshot-age",
+    group: "Durability",
+    fallback: "1h",
+    help: "age of a change from which a snapshot removes deleted data from the disk; 0 disables",
+  },
   cluster: {
     ...natsServers,
     field: "cluster",

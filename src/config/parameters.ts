@@ -99,7 +99,11 @@ export function listParameters(
     fixed("bind", config.hosts.join(" ")),
     fixed("databases", DATABASE_COUNT),
     // Snapshots are triggered by the WAL's size, not by a schedule.
-    only("save", "", "snapshots are triggered by WAL size: use BGSAVE to take one now"),
+    only(
+      "save",
+      "",
+      "snapshots are triggered by WAL size and snapshot-age: use BGSAVE to take one now",
+    ),
     log === null
       ? only("appendonly", "no", PERSISTENCE_OFF)
       : only("appendonly", "yes", "persistence can only be set at startup: use --persistence off"),

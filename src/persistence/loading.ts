@@ -47,6 +47,7 @@ export interface LoadingOptions {
   readonly workerCount?: number;
   readonly clock: Clock;
   readonly onProgress: (progress: LoadProgress) => void;
+  readonly onFlush?: EntryLoader["onFlush"];
   readonly log: (level: "info" | "warning", text: string) => void;
 }
 
@@ -69,6 +70,7 @@ export function load(options: LoadingOptions): RecoveryResult {
     mergeBytesMax,
   );
   loader.longNames.onWarning = (text) => options.log("warning", text);
+  loader.onFlush = options.onFlush ?? loader.onFlush;
   store.accessClock.at(wallMs);
   const replay = new ExpiringReplay(disk, store, loader, settings.maxmemoryBytes, clock.nowMs());
   // Eviction must wait until the end, because a later effect may delete a key.

@@ -40,6 +40,8 @@ interface Scanned {
   readonly sequence: number;
 }
 
+export const UNWANTED = "the snapshot is no longer wanted";
+
 class ScanCancelled extends Error {}
 
 export class SnapshotManager {
@@ -56,8 +58,13 @@ export class SnapshotManager {
    * `failures` is the WAL's failure count, read before any request was sent to the WAL. It is
    * needed because a failed WAL also completes requests, but without starting the expected segment.
    * `mayYield` is asked before each attempt whether a RENAME may cancel it, instead of waiting.
+   * If `isWanted` returns false after the scan, the files stay as they are.
    */
-  snapshot(failures: number, mayYield: (restarts: number) => boolean = () => false): string | null {
+  snapshot(
+    failures: number,
+    mayYield: (restarts: number) => boolean = () => false,
+    isWanted: () => boolean = () => true,
+  ): string | null {
     const { disk, log, onDurable } = this.#options;
     let scanned: Scanned | string | null = null;
     for (let restarts = 0; scanned === null; restarts++) {
@@ -69,6 +76,10 @@ export class SnapshotManager {
     // lost.
     if (!log.sync()) return "the WAL is stalled";
     if (log.failures !== failures) return `the WAL failed meanwhile: ${log.reason}`;
+    if (!isWanted()) {
+      this.removeIncomplete();
+      return UNWANTED;
+    }
     disk.rename(written.temporaryName, written.name);
     disk.syncDirectory();
     onDurable(written, sequence);

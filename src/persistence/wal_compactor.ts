@@ -4,6 +4,7 @@
 // Sequence numbers are assigned only by the WAL writer. Disk, clocks and waiting are injected for
 // tests.
 import type { Clock } from "../clock.ts";
+import type { Settings } from "../config/settings.ts";
 import { SEGMENT_BYTES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { isDiskFull } from "../wal/disk/disk_errors.ts";
@@ -22,7 +23,8 @@ import { SpaceWarning } from "./space_warning.ts";
 import { SpaceManager } from "../wal/disk/space_manager.ts";
 import type { DiskSpace } from "../wal/disk/space_policy.ts";
 import { filesOf } from "../wal/files/segment.ts";
-import { SnapshotManager } from "./snapshot_manager.ts";
+import { SnapshotAge } from "./snapshot_age.ts";
+import { SnapshotManager, UNWANTED } from "./snapshot_manager.ts";
 import type { SnapshotWritten } from "./snapshot_writer.ts";
 
 /** The minimum pause after a failed snapshot. */
@@ -47,6 +49,7 @@ interface WalCompactorOptions {
   readonly space: () => DiskSpace;
   readonly ring: Ring;
   readonly store: Store;
+  readonly settings: Pick<Settings, "snapshotAgeS">;
   readonly serverId: Uint8Array;
   readonly table: () => Uint8Array;
   /** The server's clock, by which keys expire. */
@@ -71,6 +74,7 @@ export class WalCompactor {
   readonly #disk: ReservingDisk;
   readonly #space: SpaceManager;
   readonly #snapshots: SnapshotManager;
+  readonly #age: SnapshotAge;
   /** The earliest time of the next automatic snapshot, on the `nowMs()` clock. */
   #retryAfterMs = -Infinity;
   /** The earliest time at which the next segment is prefilled, on the same clock. */
@@ -85,6 +89,9 @@ export class WalCompactor {
     const disk = new ReservingDisk(options.disk),
       isDone = (kind: number) => waitDone(kind, ring.request(kind));
     this.#disk = disk;
+    this.#age = new SnapshotAge(ring, options.settings, options.clock);
+    // Loading the data takes about as long as writing it did.
+    this.#age.rest(ring.number("loadMs"), false);
     ring.setNumber("snapshotBytes", snapshotBytesOf(disk));
     this.#snapshots = new SnapshotManager({
       ...options,
@@ -142,12 +149,17 @@ export class WalCompactor {
     if (ring.segmentSerial === 0) return;
     // Check the disk even during a pause, because commands may be waiting for space.
     const isDiskShort = this.#space.check();
-    if (!isPausing && (isDiskShort || this.#isWalTooLarge() || this.#wasClockSetBack())) {
+    this.#age.followWal();
+    if (isPausing) return;
+    if (isDiskShort || this.#isWalTooLarge() || this.#wasClockSetBack()) {
       if (this.#snapshot() !== null) this.#pauseSnapshots();
+    } else if (this.#age.isDue && this.#space.fitsSnapshot()) {
+      this.#snapshot(() => !this.#age.hasRecentFlush);
     }
   }
 
-  #snapshot(): string | null {
+  /** The snapshot is discarded if `isWanted` returns false once it has been written. */
+  #snapshot(isWanted?: () => boolean): string | null {
     const { ring, clock, nowMs, waitDone } = this.#options, { steppedBackMs } = clock;
     const count = ring.number("snapshots"), { failures } = ring;
     if (ring.state === LOG_WORKING) {
@@ -170,7 +182,9 @@ export class WalCompactor {
       const reason = this.#snapshots.snapshot(
         failures,
         (restarts) => this.#prepareAttempt(restarts),
+        isWanted,
       );
+      if (reason === UNWANTED) return reason;
       if (reason !== null) return this.#reportFailure(reason);
       this.#setBackMs = steppedBackMs;
       this.#options.onSnapshot?.();
@@ -186,7 +200,9 @@ export class WalCompactor {
     } finally {
       ring.setNumber("snapshotRunningSinceMs", 0);
       this.#measureFiles();
-      this.#space.end(ring.number("snapshots") !== count);
+      const isWritten = ring.number("snapshots") !== count;
+      this.#space.end(isWritten);
+      this.#age.rest(nowMs() - this.#startedAtMs, !isWritten);
     }
   }
 
@@ -208,6 +224,7 @@ export class WalCompactor {
   #recordSnapshot(written: SnapshotWritten, sequence: number): void {
     const { ring, clock, nowMs, log } = this.#options, tookMs = nowMs() - this.#startedAtMs;
     ring.setNumber("snapshotSequence", sequence);
+    this.#age.cover();
     ring.setNumber("snapshotAtMs", clock.readWallMs());
     ring.setNumber("snapshotMs", tookMs);
     ring.setNumber("snapshotBytes", written.bytes);

@@ -61,6 +61,7 @@ function start(message: LogThreadStart): WalCompactor {
     space: () => diskSpaceOf(disk.path),
     ring,
     store,
+    settings,
     serverId: serverId!,
     table: () => settings.databaseTable(),
     clock,

@@ -33,6 +33,8 @@ import { ReservingDisk } from "../wal/disk/reserving_disk.ts";
 import { LOG_WORKING, Ring } from "../wal/ring.ts";
 import { WriterLoop } from "../wal/writer/writer_loop.ts";
 import { needsCompactor } from "../persistence/compactor_need.ts";
+import { recoverAge } from "../persistence/recovered_age.ts";
+import { SnapshotAge } from "../persistence/snapshot_age.ts";
 
 const GARBAGE_BYTES_MAX = 32 * 2 ** 20;
 const scope = self as unknown as WorkerScope<LogThreadStart, MessageFromLog>;
@@ -49,7 +51,10 @@ async function run(start: LogThreadStart): Promise<void> {
   const { config, ringMemory, storeMemory, settingsMemory, hasDiskValues } = start;
   const ring = new Ring(ringMemory), memory = storeMemory as StoreMemory, store = new Store(memory);
   const settings = new Settings(settingsMemory), clock = new Clock(memory.clock);
-  const disk = new ReservingDisk(new DirectoryDisk(config.dataDir, SPARE_FILES));
+  const directory = new DirectoryDisk(config.dataDir, SPARE_FILES);
+  const disk = new ReservingDisk(directory);
+  const age = new SnapshotAge(ring, settings, clock);
+  let flushSequence = 0;
   let loaded: RecoveryResult;
   try {
     const { keyBytesMax, workerCount } = config;
@@ -64,6 +69,9 @@ async function run(start: LogThreadStart): Promise<void> {
       workerCount,
       clock,
       onProgress,
+      onFlush: (sequence) => {
+        flushSequence = sequence;
+      },
       log,
     });
   } catch (error) {
@@ -79,6 +87,7 @@ async function run(start: LogThreadStart): Promise<void> {
   // do not write before the initial evictions are written.
   ring.waitForRole(ROLE_WAL_THREAD);
   try {
+    recoverAge(age, ring, ok, flushSequence, (name) => directory.modifiedAtMs(name));
     cleanUp(disk, ok);
     reportEnd(ok, log);
     writer.open();
@@ -104,7 +113,7 @@ async function run(start: LogThreadStart): Promise<void> {
   // to collect those buffers.
   if (threadHeap.usedBytes() > GARBAGE_BYTES_MAX) threadHeap.collect();
   const loop = new WriterLoop({ ring, writer, waiting: ring, nowMs: monotonicMs, log });
-  const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock);
+  const isShort = () => isNew && !loop.hasEnded && !needsCompactor(ring, clock, age);
   await loop.run(() => isShort() && performance.now() < STARTUP_COMPACTION_MS);
   if (isShort() && ring.tail === 0) threadHeap.compact();
   await loop.run(isShort);

@@ -135,6 +135,9 @@ const LOG_NUMBER = {
   syncedWritesAtReset: 39,
   framesAtReset: 40,
   syncsAtReset: 41,
+  /** The times of the oldest change after the last snapshot, and of the last flush. 0 means none. */
+  changedAtMs: 42,
+  flushedAtMs: 43,
 } as const;
 export type LogNumber = keyof typeof LOG_NUMBER;
 const RESETTABLE = ["writes", "syncedWrites", "frames", "syncs"] as const;
@@ -157,6 +160,11 @@ export class WalState {
 
   countPatched(documentBytes: number): void {
     Atomics.add(this.words, PATCHED_UNITS, Math.round(documentBytes / PATCHED_UNIT_BYTES));
+  }
+
+  /** Records a flush, which gets its time from `SnapshotAge.noteChange()`. */
+  noteFlush(): void {
+    this.setNumber("flushedAtMs", Infinity);
   }
 
   /** Call when a snapshot begins. */

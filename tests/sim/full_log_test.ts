@@ -82,6 +82,7 @@ class CrampedServer {
       for (let i = random.below(this.#keeperLag); i > 0; i--) this.#others();
     };
     this.#compactor = new WalCompactor({
+      settings: { snapshotAgeS: 0 },
       disk: Object.assign(Object.create(this.#disk) as FullDisk, { syncDirectory }),
       space: () => ({ freeBytes: this.#disk.freeBytes, totalBytes: diskBytes }),
       ring,

@@ -21,6 +21,11 @@ export class DirectoryDisk implements Disk {
     return entries.filter((each) => each.isFile).map((each) => each.name);
   }
 
+  /** Returns the Unix time of a file's last change, or Infinity if the system has none. */
+  modifiedAtMs(name: string): number {
+    return Deno.statSync(`${this.path}/${name}`).mtime?.getTime() ?? Infinity;
+  }
+
   create(name: string): DiskFile {
     const options = { read: true, write: true, create: true, truncate: true, mode: 0o600 };
     return this.#open(name, options);

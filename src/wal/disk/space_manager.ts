@@ -17,6 +17,7 @@ import {
   type DiskUse,
   isCompactionDue,
   isReserveNeeded,
+  isSpaceShort,
   logBound,
   missingReserve,
   nextSnapshotBytes,
@@ -94,6 +95,11 @@ export class SpaceManager {
     else if (missing.snapshot > 0) this.#reserve(missing.snapshot, SNAPSHOT_RESERVE);
     else if (missing.log === 0) this.#writtenBytesAtCheck = writtenBytes;
     return false;
+  }
+
+  /** Whether a snapshot certainly fits, with enough space for the writes meanwhile. */
+  fitsSnapshot(): boolean {
+    return !isSpaceShort(this.#measure());
   }
 
   /** Creates an initial reserve for the WAL, before other programs can fill the disk. */

@@ -62,6 +62,11 @@ function spareBytes(use: DiskUse): number {
   return Math.min(use.freeBytes, free - nextSnapshotBytes(use) * SNAPSHOT_MARGIN);
 }
 
+/** Whether the next snapshot would leave little free space, or not fit. */
+export function isSpaceShort(use: DiskUse): boolean {
+  return spareBytes(use) < Math.min(FREE_SPACE_MARGIN_BYTES_MAX, use.totalBytes / 4);
+}
+
 /** Returns how much the WAL may write before the next check, even if all of it is new data. */
 function bytesForLog(use: DiskUse): number {
   return Math.max(0, spareBytes(use)) / (1 + SNAPSHOT_MARGIN * growthPerLogByte(use));
@@ -83,8 +88,7 @@ function worthwhileGainBytes(use: DiskUse): number {
 export function isCompactionDue(use: DiskUse, isFull: boolean, wantedBytes = 0): boolean {
   const gain = gainedBytes(use), spare = spareBytes(use);
   if (gain < SHORT_LOG_BYTES_MIN) return false;
-  const isShort = spare < Math.min(FREE_SPACE_MARGIN_BYTES_MAX, use.totalBytes / 4);
-  if ((isFull || isShort) && gain >= nextSnapshotBytes(use) * GAIN_RATIO) return true;
+  if ((isFull || isSpaceShort(use)) && gain >= nextSnapshotBytes(use) * GAIN_RATIO) return true;
   if (spare < 0) return false;
   if (wantedBytes > bytesForLog(use) && gain >= spare / 4) return true;
   // Wait until most of the spare space is used, because each snapshot rewrites all the data.

@@ -11,7 +11,7 @@ interface ArchivedStream {
   readonly messages: readonly ({ subject: string; data: string } | null)[];
 }
 
-export async function saveStreams(url: string, path: string): Promise<void> {
+export async function readStreams(url: string): Promise<ArchivedStream[]> {
   const connection = await connect({ servers: new URL(url).host }), archive: ArchivedStream[] = [];
   const { streams } = await jetstreamManager(connection);
   for await (const { config, state } of streams.list()) {
@@ -25,7 +25,11 @@ export async function saveStreams(url: string, path: string): Promise<void> {
     archive.push({ config: { ...kept, ...description ? { description } : {} }, messages });
   }
   await connection.close();
-  await Deno.writeFile(path, gzipSync(JSON.stringify(archive)), { createNew: true });
+  return archive;
+}
+
+export async function saveStreams(url: string, path: string): Promise<void> {
+  await Deno.writeFile(path, gzipSync(JSON.stringify(await readStreams(url))), { createNew: true });
 }
 
 export async function restoreStreams(url: string, path: string): Promise<void> {

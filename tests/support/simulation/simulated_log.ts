@@ -108,6 +108,7 @@ export class SimulatedLog {
     this.#inPlace = new InPlaceWriter(disk, ring, ROLE_FIRST_WORKER, parts, SEGMENT_BYTES_MAX);
     disk.onSyncStart = (end) => void this.#syncEnds.push(end);
     this.#compactor = new WalCompactor({
+      settings: { snapshotAgeS: 0 },
       disk,
       // Too little for a spare of full size: `#prefill()` makes small ones.
       space: () => ({ freeBytes: 2 ** 27, totalBytes: 2 ** 27 }),

@@ -1,7 +1,12 @@
 // How far the replication log may grow before the next snapshot, and when that gives way to clients.
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { type CompactorOptions, LogCompactor } from "../../../src/cluster/log_compactor.ts";
-import type { GivesWay } from "../../../src/cluster/migration/group_snapshots.ts";
+import {
+  type GivesWay,
+  StorageFull,
+  type StorageUsage,
+} from "../../../src/cluster/migration/group_snapshots.ts";
 import { createRingMemory, Ring } from "../../../src/wal/ring.ts";
 import { until } from "../../support/polling.ts";
 
@@ -20,6 +25,7 @@ async function allowedMib(absentNameMib: number): Promise<number> {
     store: { uncompressedBytes: () => 24 * MIB, unloggedNameBytes: () => absentNameMib * MIB },
     usage: () => Promise.resolve(usage),
     heartbeats: { peers: () => [] },
+    age: { rule: { isDue: false } },
   } as unknown as CompactorOptions);
   compactor.tick();
   await until("the usage is polled", () => allowedBytes >= 0);
@@ -32,8 +38,15 @@ Deno.test("LogCompactor leaves space for a snapshot that is larger than the log"
   assert.equal(await allowedMib(12), (100 - 8 - 12) / 3 * 0.75);
 });
 
-/** Returns a compactor with 16 MiB in the log and 48 MiB of space, and what each snapshot was given. */
-async function compactorWithFullLog(): Promise<[LogCompactor, GivesWay[]]> {
+/**
+ * Returns a compactor, by default with 16 MiB in the log and 48 MiB of space, and what each snapshot
+ * was given. The snapshots fail with `failure`, or never end.
+ */
+async function compactorWithFullLog(
+  otherUsage: Partial<StorageUsage> = {},
+  rule = { isDue: false, rest: () => {} },
+  failure: Error | null = null,
+): Promise<[LogCompactor, GivesWay[]]> {
   const rules: GivesWay[] = [];
   let isPolled = false;
   const ring = new Ring(createRingMemory(MIB));
@@ -51,8 +64,10 @@ async function compactorWithFullLog(): Promise<[LogCompactor, GivesWay[]]> {
     },
     settings: { maxmemoryBytes: 64 * MIB },
     serverLog: () => {},
-    usage: () => Promise.resolve(usage),
+    usage: () => Promise.resolve({ ...usage, ...otherUsage }),
     heartbeats: { peers: () => [] },
+    age: { rule },
+    clock: { readWallMs: () => 0 },
     member: { role: "primary" },
     sender: { flush: () => Promise.resolve(true) },
     slots: {},
@@ -60,7 +75,7 @@ async function compactorWithFullLog(): Promise<[LogCompactor, GivesWay[]]> {
     snapshots: {
       save(_id: string, _position: unknown, givesWay: GivesWay): Promise<never> {
         rules.push(givesWay);
-        return new Promise(() => {});
+        return failure === null ? new Promise(() => {}) : Promise.reject(failure);
       },
     },
   } as unknown as CompactorOptions);
@@ -95,4 +110,39 @@ Deno.test("a snapshot does not give way if somebody waits for it, or for the nex
   void other.compact();
   await until("a snapshot starts", () => rules.length > 0);
   assert.ok(!rules[0]());
+});
+
+/** Returns the number of snapshots that an old change starts in a short log, and the compactor. */
+async function snapshotsByAge(
+  usage: Partial<StorageUsage>,
+  failure: Error | null = null,
+): Promise<[number, LogCompactor]> {
+  const rule = {
+    isDue: false,
+    rest: () => {
+      rule.isDue = false;
+    },
+  };
+  const [compactor, rules] = await compactorWithFullLog(
+    { logBytes: 1000, ...usage },
+    rule,
+    failure,
+  );
+  rule.isDue = true;
+  for (let i = 0; i < 5; i++) {
+    compactor.tick();
+    await setImmediate();
+  }
+  return [rules.length, compactor];
+}
+
+Deno.test("an old change starts a snapshot only if that fits the known limits", async () => {
+  assert.equal((await snapshotsByAge({}))[0], 1);
+  assert.equal((await snapshotsByAge({ freeBytes: 500 }))[0], 0);
+  assert.equal((await snapshotsByAge({ logBytesMax: 400 }))[0], 0);
+});
+
+Deno.test("a snapshot by age that finds the storage full rejects no writes", async () => {
+  const [count, compactor] = await snapshotsByAge({}, new StorageFull("no space"));
+  assert.deepEqual([count, compactor.shortage], [1, null]);
 });

@@ -35,6 +35,7 @@ class KeptLog {
   readonly #recorder = new EffectRecorder(this.#access.store, this.ring);
   readonly #loop: WriterLoop;
   readonly releases: boolean[] = [];
+  readonly settings = { snapshotAgeS: 3600 };
   isAnswering = true;
   nowMs = 0;
   freeBytes = Infinity;
@@ -56,6 +57,7 @@ class KeptLog {
       space: () => ({ freeBytes: this.freeBytes, totalBytes: Infinity }),
       ring,
       store,
+      settings: this.settings,
       serverId: SERVER_ID,
       table: () => TABLE,
       clock,
@@ -78,6 +80,22 @@ class KeptLog {
     assert.ok(this.#recorder.admit(1000, 0) && this.#access.put(name, TABLE));
     this.#recorder.put(this.#access.shardOf(key).number, key);
     this.#recorder.publish();
+  }
+
+  flush(): void {
+    assert.ok(this.#recorder.admit(1000, 0));
+    this.#recorder.flush(-1);
+    this.#recorder.publish();
+  }
+
+  /** Lets both threads run now and after `ms`. Returns the number of snapshots so far. */
+  snapshotsAfter(ms: number): number {
+    for (const stepMs of [0, ms]) {
+      this.nowMs += stepMs;
+      this.turn();
+      this.compactor.check();
+    }
+    return this.ring.number("snapshots");
   }
 
   /** Whether a write is admitted, after giving back the credit from earlier commands. */
@@ -251,4 +269,75 @@ Deno.test("a segment is prefilled only with ample space, and never again once a 
   log.ring.setNumber("hasSpare", 0);
   assert.match(filesCreatedAfter(0).join(), /reserve.*,spare\.tmp$/);
   assert.deepEqual(filesCreatedAfter(60_000), []);
+});
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Returns a WAL that is too short for a snapshot, and has one change. */
+function quietLog(): KeptLog {
+  const log = new KeptLog(new SimulatedDisk());
+  log.ring.compactPercent = 100;
+  log.ring.compactBytesMin = 2 ** 30;
+  assert.equal(log.snapshotsAfter(DAY_MS), 0, "an empty WAL has no age");
+  log.set("a");
+  return log;
+}
+
+Deno.test("a snapshot starts when the oldest change is an hour old, and only once", () => {
+  const log = quietLog();
+  assert.equal(log.snapshotsAfter(HOUR_MS - 1), 0);
+  log.set("b");
+  assert.equal(log.snapshotsAfter(1), 1);
+  assert.equal(log.snapshotsAfter(DAY_MS), 1);
+  log.set("c");
+  assert.deepEqual([log.snapshotsAfter(HOUR_MS - 1), log.snapshotsAfter(1)], [1, 2]);
+});
+
+Deno.test("snapshot-age 0 and auto-aof-rewrite-percentage 0 each turn the age off", () => {
+  const log = quietLog();
+  log.settings.snapshotAgeS = 0;
+  assert.equal(log.snapshotsAfter(DAY_MS), 0);
+  log.settings.snapshotAgeS = 60;
+  log.ring.compactPercent = 0;
+  assert.equal(log.snapshotsAfter(DAY_MS), 0);
+  log.ring.compactPercent = 100;
+  assert.equal(log.snapshotsAfter(0), 1);
+});
+
+Deno.test("the age waits for a hundred times the last snapshot's duration", () => {
+  const log = quietLog();
+  log.onPause = () => log.nowMs += 60_000;
+  assert.equal(log.compactor.snapshot(), null);
+  const restMs = 100 * log.ring.number("snapshotMs");
+  assert.ok(restMs > HOUR_MS);
+  log.set("b");
+  assert.deepEqual([log.snapshotsAfter(restMs - 1), log.snapshotsAfter(1)], [1, 2]);
+});
+
+Deno.test("the age starts no snapshot that might not fit, and repeats a failed one after an hour", () => {
+  const log = quietLog();
+  log.freeBytes = 2 ** 20;
+  assert.equal(log.snapshotsAfter(DAY_MS), 0);
+  assert.deepEqual(log.lines.filter((line) => /snapshot failed/.test(line)), []);
+  log.freeBytes = Infinity;
+  log.onPause = () => assert.fail("I/O error");
+  log.snapshotsAfter(HOUR_MS - 1);
+  assert.equal(log.ring.number("snapshotFailures"), 1);
+  log.onPause = () => {};
+  assert.equal(log.snapshotsAfter(1), 1);
+});
+
+Deno.test("the age keeps the WAL for a day after a flush, also one during the snapshot", () => {
+  const log = quietLog();
+  log.flush();
+  assert.equal(log.snapshotsAfter(DAY_MS - 1), 0);
+  const [firstSegment] = log.files("wal");
+  log.onPause = () => log.flush();
+  assert.equal(log.snapshotsAfter(1), 0);
+  assert.ok(log.files("wal").includes(firstSegment));
+  assert.deepEqual(log.disk.list().filter((name) => name.startsWith("snapshot")), []);
+  assert.equal(log.ring.number("snapshotFailures"), 0);
+  log.onPause = () => {};
+  assert.deepEqual([log.snapshotsAfter(DAY_MS - 1), log.snapshotsAfter(1)], [0, 1]);
 });
