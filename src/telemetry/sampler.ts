@@ -70,7 +70,7 @@ export function startSampling(
   const hasProxy = services.config.proxyPort !== null;
   const schedule = new CensusSchedule();
   const watch = new StoreWatch(store.shards);
-  const evictable = new EvictableEstimate(store.shards);
+  const evictable = new EvictableEstimate(store.shards, services.searches);
   const warning = new MemoryWarning();
   sampler.take(nowMs());
   function* estimateUnevictable(isDue: boolean): Generator<void> {

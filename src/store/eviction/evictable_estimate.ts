@@ -98,9 +98,9 @@ class ShardSample {
 export class EvictableEstimate {
   readonly #shards: readonly Shard[];
   readonly #samples: readonly ShardSample[];
-  readonly #indexes: DocumentIndexes | undefined;
+  readonly #indexes: DocumentIndexes;
 
-  constructor(shards: readonly Shard[], indexes?: DocumentIndexes) {
+  constructor(shards: readonly Shard[], indexes: DocumentIndexes) {
     this.#shards = shards;
     this.#samples = shards.map((shard) => new ShardSample(shard));
     this.#indexes = indexes;
@@ -118,7 +118,7 @@ export class EvictableEstimate {
     const isEvictable: DocumentTest = (key, hasTtl) =>
       mayEvict(policy, evictionClassOf(rules, key, 0, key.length), hasTtl);
     const otherBytes = usedBytes - pageBytes - indexBytes;
-    let bytes = otherBytes - (this.#indexes?.bytesOfDocuments(isEvictable) ?? 0);
+    let bytes = otherBytes - this.#indexes.bytesOfDocuments(isEvictable);
     for (const sample of this.#samples) {
       bytes += yield* sample.exemptBytes(policy, isDue, limitBytes / shards.length * DRIFT_MAX);
       if (isDue) yield;

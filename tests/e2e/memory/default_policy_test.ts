@@ -83,3 +83,20 @@ Deno.test("the proxy passes through a full server, and evicts its entries withou
   assert.equal((plain(await client.command("KEYS", "doc:*")) as unknown[]).length, keyCount);
   assert.ok(await infoNumber(client, "out_of_memory_replies") > 0);
 });
+
+Deno.test("the search index of a declared cache does not count as unevictable", async () => {
+  using data = new DataDirectory();
+  const flags = [...data.flags("never"), "--cache-rule", "faq:* evict=yes", "--maxmemory", "16mb"];
+  await using server = await startServer({ workers: 1, flags });
+  using client = await connect(server.port);
+  await client.command("FT.CREATE", "faq", "PREFIX", "1", "faq:", "SCHEMA", "text", "TEXT");
+  const textOf = (n: number): string =>
+    Array.from({ length: 100 }, (_, i) => `w${(n * 31 + i * 17) % 3000}`).join(" ");
+  await client.pipeline(
+    Array.from({ length: 2000 }, (_, n) => ["HSET", `faq:${n}`, "text", textOf(n)]),
+  );
+  await client.command("SET", "model", "m".repeat(2 ** 20));
+  const unevictable = () => infoNumber(client, "used_memory_unevictable");
+  await until("an estimate of the model", async () => await unevictable() >= 2 ** 20);
+  assert.ok(await unevictable() < 2 * 2 ** 20);
+});
