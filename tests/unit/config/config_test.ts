@@ -109,6 +109,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     proxyIgnoredHeaders: [],
     compressMinBytes: 0,
     sharesHashNames: true,
+    snapshotAgeS: 3600,
     diskCacheBytes: 0,
     diskCacheDir: null,
     diskCacheValueBytesMin: 1024,
