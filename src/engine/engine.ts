@@ -50,7 +50,6 @@ import { REPLY_ON, REPLY_SKIP, type Session } from "../session.ts";
 import { NOT_NOTED, type Shard, type StagedBlock, type Store } from "../store/store.ts";
 import { TOPIC } from "../process/topics.ts";
 import type { WaitingWork } from "../runtime/pacing.ts";
-import { shortLived } from "../runtime/short_lived.ts";
 import { CLOSE, DONE, FULL, RunResult, WAIT } from "./run_result.ts";
 import { WaitingSessions } from "./waits/waiting_sessions.ts";
 import { ReadRules } from "./rules/read_rules.ts";
@@ -676,15 +675,15 @@ export class Engine implements Runners {
   #startWait(wait: Wait, command: Command): void {
     const c = this.#context, { session, reply } = c, result = this.#result;
     c.wait = null;
-    wait.onFailure = shortLived((error) => {
+    wait.onFailure = (error) => {
       // Close the connection if the command would run again, because it would fail again.
       if (wait.isRetry) session.isClosing = true;
       return this.#failures.reportLate(error, command.name);
-    });
+    };
     result.outcome = WAIT;
     result.wait = wait;
     session.lastCommand = command.name;
-    result.writeReply = shortLived(() => {
+    result.writeReply = () => {
       if (wait.finish === null) return;
       const errorsBefore = reply.out.errors.length;
       reply.useVersion(session.protocolVersion);
@@ -693,7 +692,7 @@ export class Engine implements Runners {
       wait.finish = null;
       this.#accounts.countLateErrors(command.number, reply, errorsBefore);
       this.silent.drop();
-    });
+    };
     this.#waiting.add(session, wait, command);
   }
 

@@ -6,7 +6,6 @@
 import { totalBytes } from "../bytes/piecewise_bytes.ts";
 import { credentialsDoubt } from "../config/proxy_settings.ts";
 import { activeSpan } from "../runtime/active_span.ts";
-import { shortLived } from "../runtime/short_lived.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { servesProxy } from "../server/worker_ports.ts";
 import { COUNTER } from "../telemetry/metrics.ts";
@@ -126,14 +125,14 @@ export class ProxyService {
       if (failure !== null) this.#options.logError(failure);
       answer = report.respond(answer);
     }
-    client.onEnded = shortLived((ending) => {
+    client.onEnded = (ending) => {
       // A batch outlasts its client, so that the answer is stored for a retry.
       const waitedMs = sweep.nowMs() - startedAtMs - client.absenceMs;
       const summary = report.end(isCrossed ? "broken" : ending, waitedMs);
       counters[COUNTER.proxyRequestsNow]--;
       this.#publisher.publish(client.head, report, summary, span);
       releaseSpan?.();
-    });
+    };
     if (isCrossed) client.disconnect?.();
     this.#sendingCount++;
     client.respond(this.#guard.withOrigin(client.head, answer), () => {

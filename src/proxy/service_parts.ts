@@ -3,7 +3,6 @@ import type { Engine } from "../engine/engine.ts";
 import type { Logger } from "../process/logger.ts";
 import type { SummaryMessage } from "../process/worker_messages.ts";
 import type { EventLoop } from "../runtime/io/event_loop.ts";
-import { shortLived } from "../runtime/short_lived.ts";
 import type { AnswerGate } from "../server/command_runner.ts";
 import type { HandlerLog } from "../server/http/http_handler.ts";
 import type { Turns } from "../server/loop_turns.ts";
@@ -96,7 +95,7 @@ export function createParts(
     sweep,
     plan.proxyOutputBytesMax,
   );
-  budget.output.onCut = shortLived(() => log.warnOnce(READER_CUT));
+  budget.output.onCut = () => log.warnOnce(READER_CUT);
   budget.output.process = engine.services;
   const storeClient = new StoreClient({
     engine,

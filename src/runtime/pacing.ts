@@ -3,7 +3,7 @@
 // others. Cancelled work runs its `finally` blocks.
 //
 // Code that runs for each query avoids a `function*` inside another function, because each one gets
-// a new prototype, which fills V8's old heap. See also `short_lived.ts`.
+// a new prototype, which fills V8's old heap.
 import { stopwatchMs } from "./stopwatch.ts";
 
 /**

@@ -1,7 +1,8 @@
 // Rewrites a bundled module so that V8 allocates its closures in the young generation.
 //
-// src/runtime/short_lived.ts has the reason. This also covers libraries, and the assignments that the
-// bundler produces from constants.
+// The V8 of Node.js 26 expects a function literal that is assigned to a property to be a method, and
+// allocates it in the old heap. There it keeps everything that it refers to alive until the next full
+// collection, so each minor collection has to copy the requests that have ended.
 //
 //   a.b = () => c;    →    a.b = (0, () => c);
 import { parse } from "acorn";

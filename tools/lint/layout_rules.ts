@@ -195,7 +195,6 @@ const PORTABILITY_FILES: readonly string[] = [
   "quiet_close.ts",
   "seqlock.ts",
   "shared_lock.ts",
-  "short_lived.ts",
   "sleep.ts",
   "backoff.ts",
   "second_timer.ts",

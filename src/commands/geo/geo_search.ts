@@ -12,7 +12,6 @@ import { GeoResults } from "./geo_results.ts";
 import { readSearch, type SearchForm, type SearchRequest } from "./geo_request.ts";
 import type { SearchArea } from "./search_area.ts";
 import { runNow, type Work } from "../../runtime/pacing.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 
 /** With more candidates than this, they are filtered in time slices, after the lock is released. */
 const UNSLICED_MEMBERS_MAX = 1024;
@@ -70,7 +69,7 @@ function search(c: CommandContext, request: SearchRequest): void {
   if (found === null) return reply.array(0);
   if (found.candidateCount > UNSLICED_MEMBERS_MAX && c.isLocked) {
     const { clientOutputBytesMax } = c.services.settings;
-    c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax)));
+    c.afterUnlock = () => runInTimeSlices(c, sortAndReply(found, clientOutputBytesMax));
     return;
   }
   runNow(found.filterAndSort());

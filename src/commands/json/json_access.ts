@@ -8,7 +8,6 @@ import { repliesToGlide } from "../connection/glide_clients.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { SizeLimit } from "../../json/json_output.ts";
 import { atomicReplyTooLarge, SYNTAX } from "../../protocol/error_replies.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 
 export const NO_KEY = "ERR could not perform this operation on a key that doesn't exist";
 /** Documents up to this size share a buffer, because page faults cost more than scanning does. */
@@ -45,7 +44,7 @@ export function readDocument(c: CommandContext): Uint8Array | null {
 export function withDocument(c: CommandContext, use: (root: JsonNode) => void): void {
   const text = readDocument(c);
   if (text === null) return;
-  c.afterUnlock = shortLived(() => void orError(c, () => use(JsonNode.root(text))));
+  c.afterUnlock = () => void orError(c, () => use(JsonNode.root(text)));
 }
 
 /**

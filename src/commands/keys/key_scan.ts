@@ -6,7 +6,6 @@
 import { isInSlots, record, type Shard, type SlotMask, type Store } from "../../store/store.ts";
 import { globMatches } from "../../bytes/glob.ts";
 import { NameList } from "../../keyspace/name_list.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 
 /** The number of hash chains scanned each time the lock is taken. They hold about 1,000 keys. */
 const CHAINS_PER_STEP = 256;
@@ -66,7 +65,7 @@ export class KeyScan {
     } while (!this.isOver && this.examined < end);
   }
 
-  readonly #visit = shortLived((shard: Shard, ref: number): void => {
+  readonly #visit = (shard: Shard, ref: number): void => {
     const { pattern, type, slots } = this.#filter;
     this.examined++;
     if (record.databaseOf(shard, ref) !== this.#database) return;
@@ -75,5 +74,5 @@ export class KeyScan {
     const start = record.keyStartOf(shard, ref), keyBytes = record.keyBytesOf(shard, ref);
     if (pattern !== null && !globMatches(pattern, shard.u8, false, start, start + keyBytes)) return;
     if (isInSlots(shard, ref, slots)) this.found.push(shard, start, keyBytes);
-  });
+  };
 }

@@ -12,7 +12,6 @@ import { type LeasedKey, record, TYPE_STRING } from "../../store/store.ts";
 import { CHANGE, defineCommands, keyAt, OWN_SINCE, READ } from "../define_command.ts";
 import type { CommandContext } from "../context/context.ts";
 import { replyTtl } from "../keys/time_to_live.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { claimOrWait, hasWaitEnded, isProxyWaiter, updateLease } from "./proxy_leases.ts";
 
 const LEASE_MS = 10_000;
@@ -170,12 +169,12 @@ function wait(c: CommandContext, key: LeasedKey, endsAtMs: number): void {
     if (isTied) leases.settle(session, key, token);
     const { finish } = wait;
     if (!isTracking || finish === null) return;
-    wait.finish = shortLived((reply) => {
+    wait.finish = (reply) => {
       finish(reply);
       // Invalidate the client's cached copy, because the write that stored the value has ended the
       // tracking of this key.
       tracking.dropRead(session, key.bytes);
-    });
+    };
   });
 }
 

@@ -18,7 +18,6 @@ import { createJobSaver, takeSavedJob } from "./kept_jobs.ts";
 import { lengthBytesOf, SortJob } from "./sort_job.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 
 /** The number of values that each option takes, so that the key spec can skip them. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
@@ -66,7 +65,7 @@ function sortReadOnly(c: CommandContext): void {
   if (request === null) return;
   if (!c.isLocked) c.needsLock = true;
   else if (isSortable(c)) {
-    c.afterUnlock = shortLived(() => runInTimeSlices(c, sortAndReply(c, request)));
+    c.afterUnlock = () => runInTimeSlices(c, sortAndReply(c, request));
   }
 }
 

@@ -6,7 +6,6 @@ import type { CommandContext, Finish } from "../context/context.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { Work } from "../../runtime/pacing.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 
 /** An incremental computation over a string. */
 export interface StringScan {
@@ -38,8 +37,8 @@ function scanAfterUnlock(
 ): void {
   if (pinned === null) {
     const copy = new FlatBytes(c.valueCopy());
-    c.afterUnlock = shortLived(() => scanNow(c, begin(copy)));
-  } else c.afterUnlock = shortLived(() => runInTimeSlices(c, scanPinned(begin(pinned), pinned)));
+    c.afterUnlock = () => scanNow(c, begin(copy));
+  } else c.afterUnlock = () => runInTimeSlices(c, scanPinned(begin(pinned), pinned));
 }
 
 function* scanPinned(search: StringScan, pinned: { release(): void }): Work<Finish> {

@@ -15,7 +15,6 @@ import {
   TYPE_STRING,
 } from "../../store/store.ts";
 import { IdMap } from "../../runtime/id_map.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { HeldShards } from "../held_shards.ts";
 
 /**
@@ -90,7 +89,7 @@ export class BlockedClients {
     const client = { session, wait, ticket, request, databaseNumber, database, keys, queueEntries };
     this.#byTicket.set(ticket, client);
     this.#bytes += bytes;
-    wait.claim = shortLived(() => this.#store.waits.claim(client.queueEntries[0].entry, ticket));
+    wait.claim = () => this.#store.waits.claim(client.queueEntries[0].entry, ticket);
     wait.onTimeout = request.onTimeout;
     wait.onEnd(() => {
       this.#dequeue(client);

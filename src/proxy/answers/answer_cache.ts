@@ -1,7 +1,6 @@
 // Serves the requests whose whole answer is cached. A request looks up its entry, joins a model call
 // if there is none, and gets its response from one of the two.
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { pathReason } from "../apis/endpoints.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import { replaceId, withOwnId } from "../content/answer_id.ts";
@@ -220,10 +219,10 @@ function whilePresent<Result>(
   client: Presence,
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
-    client.onLeft = shortLived(() => {
+    client.onLeft = () => {
       following.close();
       reject(ProxyError.departed());
-    });
+    };
     if (client.hasLeft) client.onLeft();
     pending.then((result) => {
       client.onLeft = null;

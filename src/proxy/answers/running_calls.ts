@@ -1,6 +1,5 @@
 // The calls for whole answers that this worker runs, by key.
 import { IdMap } from "../../runtime/id_map.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { CallEnding } from "../calls/call_owner.ts";
 import { passThrough } from "../calls/pass_through.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
@@ -52,7 +51,7 @@ export class RunningCalls {
   follow(request: CallRequest, body: Bytes): Following {
     const { key, refreshes, model } = request;
     let reader: AnswerSource | null = null, isClosed = false;
-    const join = shortLived(async (): Promise<Joined> => {
+    const join = async (): Promise<Joined> => {
       let answer = this.#answers.get(key);
       const isSameCheck = request.checked !== null && Boolean(answer?.request.checked);
       if (refreshes && !isSameCheck) answer = undefined;
@@ -85,7 +84,7 @@ export class RunningCalls {
       }
       const headers = isCollapsed ? result.headers : [...result.headers, ...answer.cookies];
       return { kind: "head", head: { ...result, headers }, isCollapsed };
-    });
+    };
     return {
       joined: join(),
       next: (take) => reader!.next(take),

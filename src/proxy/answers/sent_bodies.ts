@@ -1,7 +1,6 @@
 // The large hits that this worker is sending. While memory is contended, the clients of one entry
 // share a copy of its body. Each still reads the entry, because it may have been replaced.
 import { crc32 } from "node:zlib";
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { Charge } from "../resources/buffer_budget.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerDescription, Entry } from "../store/cache_entry.ts";
@@ -29,9 +28,9 @@ export class SentBodies {
     if (entry.body.length < SHARED_BYTES_MIN || charge.onReleased !== null) return;
     const sent = { entry, charge };
     this.#byKey.set(key, sent);
-    charge.onReleased = shortLived((): void => {
+    charge.onReleased = (): void => {
       if (this.#byKey.get(key) === sent) this.#byKey.delete(key);
-    });
+    };
   }
 
   /** Returns an equal entry that is being sent, and frees this one. Otherwise returns `entry`. */
@@ -45,7 +44,7 @@ export class SentBodies {
     if (sent.checksum !== crc32(entry.body)) return entry;
     charge.freeBlocks();
     sent.charge.keep();
-    charge.onReleased = shortLived((): void => sent.charge.endKeep());
+    charge.onReleased = (): void => sent.charge.endKeep();
     return { description: entry.description, body: sent.entry.body };
   }
 

@@ -4,7 +4,6 @@
 // Blocking checks and outputs in doubt count as missing, so they share the batch's call with its new
 // inputs. That call takes an audit along, and at least the oldest cached input, whose comparison keeps
 // the batch from mixing two models. A batch without a call has its audit in the background.
-import { shortLived } from "../../runtime/short_lived.ts";
 import { embeds } from "../apis/api.ts";
 import { vectorFormat } from "../apis/vector_check.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
@@ -57,10 +56,10 @@ export class BatchSamples {
   /** The outputs for the call in the background. */
   #background = new Map<CachedOutput, SampleRole>();
   #parameters: string | null = null;
-  readonly #parametersOf = shortLived((): string => {
+  readonly #parametersOf = (): string => {
     this.#parameters ??= parametersOf(this.parts, this.request, this.outcome.slots.restHash);
     return this.#parameters;
-  });
+  };
   /** As of the request's arrival. Outputs that grow old during its calls need no check. */
   readonly #freshSinceMs: number;
   /** It becomes 0 with the request's one draw. */

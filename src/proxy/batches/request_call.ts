@@ -1,6 +1,5 @@
 // What the model calls of a batch have in common. Each serves one request and uses its memory, and
 // `check()` alone decides what of its answer may be stored.
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import { embeds } from "../apis/api.ts";
 import { fieldsOf, isFilled } from "../apis/request_kind.ts";
@@ -58,7 +57,7 @@ export abstract class RequestCall<Result> {
   /** If it `replaces`, its outputs take the place of all stored ones. */
   constructor(readonly batch: Batch, readonly replaces: boolean) {
     const { parts, request } = batch;
-    const onLeft = shortLived(() => this.call.noteDeparture());
+    const onLeft = () => this.call.noteDeparture();
     this.parts = parts;
     this.request = request;
     request.client.onLeft = onLeft;

@@ -1,5 +1,4 @@
 // Relays a request that is not cached. It ends when its client leaves.
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
 import type { BodySource, Bytes } from "../messages/body_source.ts";
 import type { Presence } from "../messages/presence.ts";
@@ -39,11 +38,11 @@ export async function passThrough(
     },
   });
   buffer.overflow(exchange);
-  client.onLeft = shortLived(() => {
+  client.onLeft = () => {
     buffer.finish("cut");
     reader.close();
     reject(ProxyError.departed());
-  });
+  };
   const { status, headers } = await promise;
   // A streamed response costs twice as much. The answer to HEAD must keep its Content-Length.
   return { status, headers, body: hasEnded && request.method !== "HEAD" ? [buffer.bytes] : reader };

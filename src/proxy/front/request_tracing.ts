@@ -1,6 +1,5 @@
 // Gives an HTTP/1 request the span and the metrics that `Deno.serve` gives its own requests.
 import { ACTIVE_SPAN, type Attributes, type TelemetryApi } from "../../runtime/active_span.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { redactSpans } from "../../runtime/span_redaction.ts";
 import { VERSION } from "../../version.ts";
 import { contextOf, endSpan, startSpan } from "../messages/request_span.ts";
@@ -22,11 +21,11 @@ export function traced(api: TelemetryApi, serve: Serve): Serve {
     const parent = contextOf(api, root, lines);
     const span = startSpan(api, "server", exchange.head, parent);
     const record = measure(exchange, labels);
-    exchange.endTracing = shortLived(() => {
+    exchange.endTracing = () => {
       span.setAttribute("http.response.status_code", `${exchange.status}`);
       endSpan(span, exchange.status >= 500 ? `${exchange.status}` : null);
       record();
-    });
+    };
     api.context.with(parent.setValue(ACTIVE_SPAN, span), () => serve(exchange));
   };
 }

@@ -8,7 +8,6 @@
 // the members of `baggage` and `tracestate`.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { isDirectiveHeader } from "../apis/gateway_directives.ts";
 import type { Header } from "../messages/proxy_headers.ts";
 
@@ -109,7 +108,7 @@ export class HashedHeaders {
     this.#ignoresTargetGroup = setting.split(" ").includes(TARGET_GROUP);
     const isTracing = test(`${TRACING} forwarded baggage tracestate`);
     const isChosen = test("");
-    this.omitsTracing = shortLived((name: string) => isTracing(name) && !isChosen(name));
+    this.omitsTracing = (name: string) => isTracing(name) && !isChosen(name);
   }
 
   readonly of = remembered(this.#of.bind(this));

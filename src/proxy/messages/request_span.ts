@@ -1,7 +1,6 @@
 // The parts that the spans of received and sent requests have in common.
 import { remembered } from "../../bytes/memoized.ts";
 import type { Attributes, Context, Span, TelemetryApi, Tracer } from "../../runtime/active_span.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { redactSpans } from "../../runtime/span_redaction.ts";
 import { VERSION } from "../../version.ts";
 import { type Header, joinedValue } from "./proxy_headers.ts";
@@ -62,9 +61,9 @@ export function failSpan(span: Span, errorType: string, message: string): void {
 export function holdSpan(span: Span): () => void {
   const end = span.end.bind(span);
   let holderCount = 2;
-  span.end = shortLived((): void => {
+  span.end = (): void => {
     holderCount--;
     if (holderCount === 0) end();
-  });
+  };
   return span.end;
 }

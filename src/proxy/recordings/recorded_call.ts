@@ -1,7 +1,6 @@
 // A call whose answer is recorded. Its clients read the answer as it arrives, and may leave.
 import { skipBlanks } from "../../bytes/json_skipping.ts";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { AnswerBuffer } from "../calls/answer_buffer.ts";
 import type { ProxyParts } from "../calls/proxy_parts.ts";
 import type { ProxyAnswer } from "../messages/answer_source.ts";
@@ -96,7 +95,7 @@ export class RecordedCall implements AnswerSink, Swept {
     this.#isDelivered ||= this.#head !== null;
     try {
       const { status, headers } = await new Promise<AnswerHead>((resolve, reject) => {
-        client.onLeft = shortLived(() => reject(ProxyError.departed()));
+        client.onLeft = () => reject(ProxyError.departed());
         this.#started.promise.then(resolve, reject);
       });
       return { status, headers, body };

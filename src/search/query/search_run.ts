@@ -6,7 +6,6 @@
 import type { DocumentSource } from "../documents/document_source.ts";
 import { eachInSteps, isStepOver, type Work } from "../../runtime/pacing.ts";
 import { VectorCandidates } from "../vectors/vector_candidates.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { Candidate } from "./candidate.ts";
 import { CompiledFilter } from "./compiled_filter.ts";
 import { readAll, readSortText, readValue, type Reserve } from "./document_content.ts";
@@ -54,9 +53,8 @@ export class SearchRun implements Hits {
   readonly #filter: CompiledFilter;
   #highestScore = 0;
   #hasLoadedNewer = false;
-  readonly #reserve: Reserve = shortLived((bytes, isMore) =>
-    this.snapshot.budget.charge(isMore ? bytes : OBJECT_BYTES + bytes)
-  );
+  readonly #reserve: Reserve = (bytes, isMore) =>
+    this.snapshot.budget.charge(isMore ? bytes : OBJECT_BYTES + bytes);
 
   constructor(readonly snapshot: IndexSnapshot, readonly request: SearchRequest) {
     this.#filter = new CompiledFilter(snapshot, request);

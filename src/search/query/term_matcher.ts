@@ -6,7 +6,6 @@
 // term text.
 import { COUNT, TERM_WORDS } from "../documents/document_view.ts";
 import { isStepOver, type Work } from "../../runtime/pacing.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import type { SearchIndex } from "../search_index.ts";
 import { formPrefix, SOUND, STEM, termKey } from "../text/term_dictionary.ts";
 import { soundOf, stemOf } from "../text/word_forms.ts";
@@ -73,17 +72,16 @@ export class TermMatcher implements Matcher {
     else if (this.#terms.length > LOOKUPS_MAX) this.#termSet = new Set(this.#terms);
     if (fields[filter.fields[0]]?.type !== "TEXT") return this;
     const idf = scorer.idf(Math.min(this.estimate, corpus.documentCount), corpus);
-    this.score = shortLived((document: Candidate) => {
+    this.score = (document: Candidate) => {
       let frequency = 0;
       for (const entry of this.#entries(document)) {
         const field = fields[dictionary.fieldOf(words[entry])];
         frequency += words[entry + COUNT] * (field.type === "TEXT" ? field.weight : 0);
       }
       return frequency === 0 ? 0 : scorer.term(frequency, idf, document, corpus);
-    });
-    this.positions = shortLived((document: Candidate) =>
-      document.positionsOf(this.#entries(document).map((entry) => words[entry]))
-    );
+    };
+    this.positions = (document: Candidate) =>
+      document.positionsOf(this.#entries(document).map((entry) => words[entry]));
     return this;
   }
 

@@ -2,7 +2,6 @@
 import { KEYS, type Wait } from "../../commands/context/wait.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { READ_MAY_WAIT, type Sessions } from "../../session.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { HttpSession } from "./http_session.ts";
 
 export class RequestSession extends HttpSession {
@@ -29,10 +28,10 @@ export class RequestSession extends HttpSession {
     if (wait.kind !== KEYS || wait.isOver) return this.request.signal;
     const killed = new AbortController();
     this.#sessions.set(this.id, this);
-    this.onKill = shortLived(() => {
+    this.onKill = () => {
       this.isInterrupted = true;
       killed.abort();
-    });
+    };
     wait.onEnd(() => {
       this.#sessions.delete(this.id);
       this.onKill = null;

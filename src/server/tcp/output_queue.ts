@@ -25,7 +25,6 @@ import {
   type ValueSource,
 } from "../../protocol/reply_buffer.ts";
 import type { Turns } from "../loop_turns.ts";
-import { shortLived } from "../../runtime/short_lived.ts";
 import { isWriteTicket } from "../write_gate.ts";
 import type { Sender, SendRound } from "./send_round.ts";
 
@@ -115,9 +114,9 @@ export class OutputQueue implements Sender {
    */
   #heldTo: number | null = null;
   #isClosed = false;
-  readonly #onWritten = shortLived((count: number): void => this.#written(count));
-  readonly #onFailed = shortLived((error: unknown): void => this.#failed(error));
-  readonly #onTurn = shortLived((): void => this.#continueWriting());
+  readonly #onWritten = (count: number): void => this.#written(count);
+  readonly #onFailed = (error: unknown): void => this.#failed(error);
+  readonly #onTurn = (): void => this.#continueWriting();
 
   constructor(sink: ByteSink, listener: OutputListener, shared: OutputShared) {
     this.#sink = sink;

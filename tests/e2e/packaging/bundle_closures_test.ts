@@ -12,13 +12,3 @@ Deno.test("no module of the bundle assigns a function literal to a property", as
     assert.equal(youngClosures(Deno.readTextFileSync(ROOT + path)).length, 0, path);
   }
 });
-
-Deno.test("the proxy's source, which also runs unbundled, assigns closures with shortLived()", () => {
-  const paths = filesIn(ROOT, "src/proxy");
-  const assignment = /(^ {2}(readonly )?|\.)#?\w+ (\?\?)?= (async )?\(.*=>/m;
-  assert.ok(paths.length > 0);
-  assert.deepEqual(
-    paths.filter((path) => assignment.test(Deno.readTextFileSync(ROOT + path))),
-    [],
-  );
-});

@@ -97,7 +97,6 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "platform.ts",
     "quiet_close.ts",
     "seqlock.ts",
-    "short_lived.ts",
     "kept_classes.ts",
     "id_map.ts",
     "sleep.ts",
