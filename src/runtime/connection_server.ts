@@ -31,11 +31,7 @@ if (serveOnConnection === null) noteFallback("http2");
 export const servesDescriptors: boolean = adapter !== null;
 
 /** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
-export function serveDescriptor(
-  fd: number,
-  _remoteAddr: Deno.Addr,
-  handlers: RequestHandlers,
-): ConnectionServer {
+export function serveDescriptor(fd: number, handlers: RequestHandlers): ConnectionServer {
   return adapter!.serveHttp2(fd, handlers);
 }
 
