@@ -68,6 +68,7 @@ function rulesFor(values: FlagValues): Rule[] {
     [/^disk-cache-/, values.diskCacheBytes === 0, "without --disk-cache"],
     [/^(?:fsync|persistence$)/, isNode, "with --cluster, where NATS stores the data"],
     [/^fsync/, !isPersistent, "with --persistence off"],
+    [/^snapshot-age$/, !isPersistent && !isNode, "with --persistence off"],
     [/^data-dir$/, !isPersistent && !isNode && !hasCacheFile, "with --persistence off"],
     [/^fsync-interval-ms$/, values.fsync !== "interval", `with --fsync ${values.fsync}`],
     [/^(?:cluster-|consistency$)/, !isNode, "without --cluster"],

@@ -35,6 +35,7 @@ Deno.test("a flag gets a warning only where it has no effect", () => {
       ["--disk-cache-dir d", "", "--disk-cache 1gb"],
       ["--fsync always", "--persistence off", ""],
       ["--fsync always", CLUSTER, ""],
+      ["--snapshot-age 5m", "--persistence off", CLUSTER],
       ["--persistence off", CLUSTER, ""],
       ["--fsync-interval-ms 5", "--fsync never", ""],
       ["--data-dir d", "--persistence off", "--persistence off --disk-cache 1gb"],
