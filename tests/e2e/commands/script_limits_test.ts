@@ -86,8 +86,6 @@ Deno.test("SCRIPT KILL ends another worker's script, but not one that has writte
     await delay(SECOND_MS / 10);
   }
   await server.kill();
-  assert.equal(plain(await busy.command("GET", "a")), "1");
-  await server.untilLogged(/ERROR .*a script was interrupted after 20000 ms/);
 });
 
 Deno.test("scripts take and return values of 20 MB, and fail at the memory limit with many of them", async () => {

@@ -126,7 +126,7 @@ Deno.test("every write replies after a soft-ttl miss as it does for an absent ke
   const { logged, holder, other, miss, assertRecovered } = createServer();
   // DEL and UNLINK count the key that they remove.
   const writes = COMMANDS.all.filter((each) =>
-    each.isWrite && each.keys.length > 0 && !each.has("blocking") && each.each === undefined
+    each.isWrite && each.keys.length > 0 && !each.has("blocking") && !each.deletesKeys
   );
   for (const command of writes) {
     const replies: string[] = [], sample = sampleCall(command);
