@@ -43,7 +43,7 @@ Deno.test("deno task serve serves from a bundle, with Lua, the dashboard and sna
   }));
 
 Deno.test("serverEntry() rebuilds after a change, and falls back to the source with the reason", () =>
-  withProject([...NODE_CHECKS], async (root) => {
+  withProject(RUNTIME_CHECKS, async (root) => {
     const warnings: string[] = [];
     const entryOf = (code: string, rest = REWRITTEN) => {
       Deno.writeTextFileSync(`${root}src/main.ts`, code + rest);
