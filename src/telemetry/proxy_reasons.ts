@@ -63,7 +63,7 @@ const REASONS: Readonly<Record<string, Texts>> = {
   ...BYPASSES,
   new: ["# requests had a prompt or inputs that were not seen recently", "none needed"],
   check: ["# requests recomputed old entries to check them", "none needed; --proxy-revalidate sets the age"],
-  doubt: ["# requests recomputed old answers because the model had not repeated one",
+  doubt: ["# requests recomputed old answers after the model had not repeated one",
     "expected after a change of the model; if it varies at temperature 0 choose an age with a --ttl-rule for that model or with Cache-Control: max-age and declare each version with MODELVERSION"],
   audit: ["# requests recomputed random old entries to audit them", "none needed; --proxy-audit-share sets the share"],
   changed: ["# batches had outputs from before a failed check", "none needed if the model has changed; otherwise set --proxy-vector-tolerance above its noise and above any percentage in the log"],
