@@ -3,6 +3,7 @@
 // An internal function does that directly, if nothing has been read from the connection. Otherwise
 // the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
 import { adapter } from "./adapter.ts";
+import { connectionOf, convertsDescriptors } from "./descriptor_connection.ts";
 import { noteFallback } from "./fallbacks.ts";
 import type { ConnectionServer, RequestHandlers } from "./http_handlers.ts";
 import { isPublicOnly } from "./public_only.ts";
@@ -22,17 +23,26 @@ type ServeOnConnection = (
 ) => Deno.HttpServer;
 
 const serveOnConnection = findInternal();
-if (serveOnConnection === null) noteFallback("http2");
 
-/**
- * Whether `serveDescriptor()` is available. Deno takes over a descriptor only if the process has all
- * permissions.
- */
-export const servesDescriptors: boolean = adapter !== null;
+/** Whether `serveDescriptor()` is available. */
+export const servesDescriptors: boolean = adapter !== null ||
+  serveOnConnection !== null && convertsDescriptors;
+if (!servesDescriptors) noteFallback("http2");
 
 /** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
-export function serveDescriptor(fd: number, handlers: RequestHandlers): ConnectionServer {
-  return adapter!.serveHttp2(fd, handlers);
+export function serveDescriptor(
+  fd: number,
+  remoteAddr: Deno.Addr,
+  handlers: RequestHandlers,
+): ConnectionServer {
+  if (adapter !== null) return adapter.serveHttp2(fd, handlers);
+  const starting = connectionOf(fd, remoteAddr).then((conn) => serveConnection(conn, handlers))
+    .catch((error) => void handlers.onError(error));
+  return {
+    finished: starting.then((server) => server?.finished),
+    shutdown: () => void starting.then((server) => server?.shutdown()),
+    abort: () => void starting.then((server) => server?.abort()),
+  };
 }
 
 /** Takes over a connection from which nothing has been read. */

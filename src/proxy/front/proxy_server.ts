@@ -180,7 +180,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
       const fd = isHttp2 ? socket.giveUp() : -1;
       if (fd < 0) return connection.read();
       connection.close();
-      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, handlers));
+      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, remoteAddr, handlers));
     }, () => connection.close());
   }
 
