@@ -15,13 +15,13 @@ const HTTP_FILES_RESERVED = 256;
  */
 const DISK_FILES_RESERVED = 16;
 /** Descriptors that the runtime opens per thread, and that each worker opens for the WAL. */
-const FILES_PER_THREAD = 8;
+const FILES_PER_THREAD = 11;
 const DISK_FILES_PER_WORKER = 2;
 /**
- * Descriptors for a worker's native event loop: an eventfd, a timer, up to two pollers, and the
- * copy of a descriptor that is being accepted.
+ * Descriptors for a worker's native event loop: an eventfd and a timer with the runtime's copies, up
+ * to two pollers, and the copy of a descriptor that is being accepted.
  */
-const LOOP_FILES_PER_WORKER = 5;
+const LOOP_FILES_PER_WORKER = 7;
 /**
  * If the open file limit is too low, HTTP connections and lingering sockets get at most these
  * fractions of the available descriptors.

@@ -81,7 +81,7 @@ Deno.test("findClientCapacity() keeps files for log, HTTP and refused clients un
     if (clientsMax === 1) continue;
     const used = clientsMax + httpMax + 2 * lingeringMax;
     assert.ok(found - used >= 50, `${found} files, ${used} for sockets`);
-    assert.ok(used >= found * 0.9 - 70, `${found} files, only ${used} for sockets`);
+    assert.ok(used >= found * 0.9 - 86, `${found} files, only ${used} for sockets`);
   }
   const withoutHttp = findClientCapacity({ ...CONFIG, httpPort: null }, 10_000, () => 1000);
   assert.equal(withoutHttp.httpMax, 0);
