@@ -33,7 +33,7 @@ export class ProbedRunner {
     const logPath = `${folder}.log`;
     const env: Record<string, string> = {
       ...step.env,
-      ...stepEnvironment(this.#seed),
+      ...stepEnvironment(step, this.#seed),
       [PROBE_LOG_VARIABLE]: logPath,
       [MUTANT_VARIABLE]: String(mutantId ?? ""),
       // A test that fails or is killed leaves its files behind.

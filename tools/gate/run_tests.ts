@@ -135,7 +135,7 @@ async function runSteps(
       done++;
       return report.leaveOut(step, "no time to start");
     }
-    const env = stepEnvironment(seed);
+    const env = stepEnvironment(step, seed);
     if (needsServers(step)) {
       const entry = await prepared;
       if (entry === null) return;
