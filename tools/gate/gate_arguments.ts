@@ -18,7 +18,7 @@ const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
   --jobs N            run N steps at a time, except those that run alone
   --share N|commit    run only the core of test:long, and share 1 to ${SHARE_COUNT} of the rest
   --commits N         with --share: add long tests of what the last N commits have changed
-  --seconds N         with --share: after the core, run only what ends within N seconds in all
+  --seconds N         with --share: after required tests, run only what ends within N seconds in all
   --thorough          lengthen the random loops and the time limits
   --record            save the time of each step, for later runs to plan with; needs sh
   --list              print the selected steps without running them

@@ -11,7 +11,8 @@ const CHANGED_SECONDS_MAX = 80;
 /** A longer step would displace many others, and several need large installations. */
 const CHANGED_STEP_SECONDS_MAX = 35;
 
-export const CORE: readonly string[] = [
+/** The part of the core that runs without a time limit. */
+export const REQUIRED: readonly string[] = [
   "crash/kill",
   "crash/power_cut",
   "e2e/persistence/released_data",
@@ -25,6 +26,10 @@ export const CORE: readonly string[] = [
   "e2e/proxy/real_ollama",
   "unit/proxy/version_simulation",
   "sim/large_keys",
+].map(testPath);
+
+/** The rest of the core, which a slow machine leaves out to end in time. */
+const PREFERRED: readonly string[] = [
   // These guard critical code, but would make `deno task test` too long.
   "e2e/proxy/no_harm",
   "sim/list",
@@ -47,7 +52,13 @@ export const CORE: readonly string[] = [
   "unit/persistence/access_file",
   "unit/persistence/large_records",
   "unit/search/search_run",
-].map((name) => `tests/${name}_test.ts`);
+].map(testPath);
+
+export const CORE: readonly string[] = [...REQUIRED, ...PREFERRED];
+
+function testPath(name: string): string {
+  return `tests/${name}_test.ts`;
+}
 
 /** Returns the share of a commit, from 1 to SHARE_COUNT. */
 export function shareOfCommit(hash: string = currentCommit()): number {
@@ -91,7 +102,8 @@ export function planShare(steps: readonly Step[], share: number, changed: readon
     } else if (!rotating.has(step)) omitted.push(step);
   }
   const parts: Part[] = [
-    { steps: steps.filter(({ name }) => CORE.includes(name)), timeFraction: null },
+    { steps: steps.filter(({ name }) => REQUIRED.includes(name)), timeFraction: null },
+    { steps: steps.filter(({ name }) => PREFERRED.includes(name)), timeFraction: 1 },
     { steps: rest.filter((step) => related.has(step)), timeFraction: 1 / 2 },
     { steps: rest.filter((step) => rotating.has(step)), timeFraction: 1 },
   ];

@@ -6,7 +6,7 @@ import { SEED_VARIABLE } from "./seed_variable.ts";
 
 /**
  * A unit test creates many stores. With glibc's default, their buffers reuse freed memory, which must
- * be cleared, and that takes eight times the CPU.
+ * be cleared, and that makes creating a store several times slower.
  */
 const UNIT_TEST_VARIABLES = { MALLOC_MMAP_THRESHOLD_: "131072" };
 

@@ -1,4 +1,4 @@
-// The time budget of `--seconds`, which decides what runs after the core of the long suite.
+// The time budget of `--seconds`, which decides what runs after the required tests of the long suite.
 import type { Step } from "./gate_steps.ts";
 
 export class TimeBudget {

@@ -6,7 +6,13 @@ import { gitOutput } from "../../../tools/coverage/git_output.ts";
 import { changedFiles, TESTS_BY_FOLDERS } from "../../../tools/gate/changed_steps.ts";
 import { GateReport } from "../../../tools/gate/gate_report.ts";
 import { gateSteps, type Step } from "../../../tools/gate/gate_steps.ts";
-import { CORE, planShare, SHARE_COUNT, shareOfCommit } from "../../../tools/gate/long_shares.ts";
+import {
+  CORE,
+  planShare,
+  REQUIRED,
+  SHARE_COUNT,
+  shareOfCommit,
+} from "../../../tools/gate/long_shares.ts";
 import { readStepTimes } from "../../../tools/gate/step_times.ts";
 import { findTestFiles } from "../../../tools/gate/test_suites.ts";
 import { TimeBudget } from "../../../tools/gate/time_budget.ts";
@@ -34,8 +40,11 @@ function stepOf(seconds: number): Step {
 Deno.test("every share has the core, and the shares have each other long step once", () => {
   const seen = [...CORE];
   for (let hash = 0; hash < SHARE_COUNT; hash++) {
-    const [core, related, share] = planShare(STEPS, shareOfCommit(hash.toString(16)), []).parts;
-    assert.deepEqual([namesOf(core.steps), core.timeFraction], [CORE.toSorted(), null]);
+    const { parts } = planShare(STEPS, shareOfCommit(hash.toString(16)), []);
+    const [required, preferred, related, share] = parts;
+    assert.deepEqual([namesOf(required.steps), required.timeFraction], [REQUIRED.toSorted(), null]);
+    assert.deepEqual(namesOf([...required.steps, ...preferred.steps]), CORE.toSorted());
+    assert.equal(preferred.timeFraction, 1);
     assert.deepEqual(related.steps, []);
     const seconds = share.steps.map(({ time }) => time.seconds);
     assert.deepEqual(seconds, seconds.toSorted((a, b) => b - a), "longest first");
@@ -54,12 +63,12 @@ Deno.test("planShare() adds some tests of each changed folder, and names the oth
   const patterns = [/proxy|recordings/, /search|ai_libraries/, /sim\/inbox/];
   const isRelated = (name: string): boolean => patterns.some((pattern) => pattern.test(name));
   const { parts, omitted } = planShare(STEPS, 1, changed);
-  const added = namesOf(parts[1].steps);
+  const added = namesOf(parts[2].steps);
   for (const pattern of patterns) assert.match(added.join(), pattern);
   assert.ok(added.every(isRelated) && omitted.length > 0);
   const named = namesOf([...parts.flatMap(({ steps }) => steps), ...omitted]);
   assert.deepEqual(named.filter(isRelated), namesOf(STEPS).filter(isRelated));
-  assert.notDeepEqual(namesOf(planShare(STEPS, 2, changed).parts[1].steps), added);
+  assert.notDeepEqual(namesOf(planShare(STEPS, 2, changed).parts[2].steps), added);
 });
 
 Deno.test("every source folder has long tests, which the contributor's guide lists", () => {
