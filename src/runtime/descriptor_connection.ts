@@ -4,13 +4,12 @@
 // it opens a connection of its own, and briefly replaces that socket with the descriptor's.
 import { runtimeCore } from "./core.ts";
 import { SocketAddress } from "./io/socket_address.ts";
-import { boundLibc, O_CLOEXEC } from "./libc.ts";
+import { boundLibc, F_DUPFD_CLOEXEC, O_CLOEXEC } from "./libc.ts";
 import { findConnection } from "./received_bytes.ts";
 import { awaitInRuntime } from "./runtime_work.ts";
 import { tcpBinding } from "./tcp_binding.ts";
 
 const LOOPBACK = "127.0.0.1";
-const F_DUPFD_CLOEXEC = 1030;
 /** The search for the new connection's descriptor covers the usual limit on open files. */
 const DISTANCE_MAX = 2 ** 20;
 

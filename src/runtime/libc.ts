@@ -69,6 +69,7 @@ export type Libc = Deno.DynamicLibrary<typeof SYMBOLS>["symbols"];
 
 export const EINTR = 4, EAGAIN = 11, ENOMEM = 12, EBUSY = 16, EEXIST = 17, ECANCELED = 125;
 export const O_NONBLOCK = 0x800, O_CLOEXEC = 0x80000, MSG_NOSIGNAL = 0x4000;
+export const F_DUPFD_CLOEXEC = 1030;
 
 const ERROR_NAMES: Readonly<Record<number, string>> = {
   1: "EPERM",

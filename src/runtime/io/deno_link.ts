@@ -3,7 +3,7 @@
 import process from "node:process";
 import { setImmediate } from "node:timers";
 import { runtimeCore } from "../core.ts";
-import { EEXIST, errno, type Libc, O_CLOEXEC } from "../libc.ts";
+import { EEXIST, errno, F_DUPFD_CLOEXEC, type Libc, O_CLOEXEC } from "../libc.ts";
 import { findConnection } from "../received_bytes.ts";
 import { EPOLL_CTL_ADD, EPOLL_CTL_DEL, epollControl } from "./epoll_events.ts";
 import type { RuntimeLink, WakeUpSources } from "./runtime_link.ts";
@@ -24,7 +24,6 @@ interface LoopCore {
   getActiveImmediateCount(): number;
 }
 
-const F_DUPFD_CLOEXEC = 1030;
 /**
  * The number of iterations of the runtime's loop that an event on one of its sockets needs to reach
  * JavaScript.
