@@ -14,6 +14,7 @@ import type { SlowLog } from "../telemetry/slow_log.ts";
 import type { DenialLog } from "../acl/denial_log.ts";
 import type { Users } from "../acl/users.ts";
 import type { Wait } from "./context/wait.ts";
+import type { TableFolder } from "./tables/table_folder.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
 export interface UserFile {
@@ -106,6 +107,7 @@ export interface Services extends ServerFacts {
   /** The disk cache's reader, or undefined if the disk cache is off. */
   readonly diskReader?: ValueReader | undefined;
   readonly searches: Searches;
+  readonly tableFolder: TableFolder;
   /** The Pub/Sub relay and the link to other shard groups. Both are null on a standalone server. */
   readonly relay: MessageRelay | null;
   readonly shardGroups: ShardGroups | null;

@@ -721,6 +721,13 @@ export const FLAGS = {
     help:
       "at full memory, writes wait for the disk cache while it writes each batch within this time; 0 evicts at once",
   },
+  "table-disk-limit": {
+    ...memorySize(MIB, 1024 ** 5, "of at least 1mb", true),
+    field: "tableBytesMax",
+    group: "Memory",
+    fallback: "0",
+    help: "disk space that the files of all tables may take; 0 is no limit",
+  },
   "search-graph-min-vectors": {
     ...wholeNumber("<count>", 0, 1_000_000_000),
     field: "searchGraphVectorsMin",

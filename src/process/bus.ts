@@ -11,7 +11,8 @@ const MAIN_QUESTIONS = ["rewrite-config", "shutdown", "snapshot", "cluster-reque
 export type MainQuestion = typeof MAIN_QUESTIONS[number];
 
 /**
- * All kinds of request. A `MainQuestion` goes to the main thread, and any other to every worker.
+ * All kinds of request. A `MainQuestion` goes to the main thread, "table-manager" to the first worker,
+ * and any other to every worker.
  */
 export type BusKind =
   | MainQuestion
@@ -21,6 +22,8 @@ export type BusKind =
   | "client-pause"
   | "reset-statistics"
   | "slow-log"
+  | "table-file"
+  | "table-manager"
   | "users-changed"
   | "denials"
   | "latency-events"
@@ -122,8 +125,11 @@ export class Bus {
     timeoutMs: number = BUS_TIMEOUT_MS,
     isImmediate = false,
   ): Promise<Value[]> {
-    const isForMain = isMainQuestion(kind), left = isForMain ? 1 : this.outbox.others.length + 1;
-    const isRemote = isForMain || left > 1;
+    const isForMain = isMainQuestion(kind);
+    const all = [...this.outbox.others, this.#workerIndex];
+    const workers = kind === "table-manager" ? [0] : all;
+    const left = isForMain ? 1 : workers.length;
+    const isRemote = isForMain || workers.some((worker) => worker !== this.#workerIndex);
     if (isRemote && this.#waiting.size >= BUS_QUESTIONS_MAX) {
       return Promise.reject(
         new Error(`Cannot request ${kind}: ${BUS_QUESTIONS_MAX} requests are pending`),
@@ -143,7 +149,7 @@ export class Bus {
       if (isRemote) this.#startTimer(askId);
       try {
         if (isForMain) this.#post({ type: "bus-ask", askId, kind, payload });
-        else this.#askWorkers({ askId, kind, payload }, timeoutMs, isImmediate);
+        else this.#askWorkers(workers, { askId, kind, payload }, timeoutMs, isImmediate);
       } catch (error) { // A payload that cannot be sent.
         this.#fail(askId, errorText(error));
       }
@@ -173,15 +179,22 @@ export class Bus {
   }
 
   /** Sends to each worker separately, so that a busy one does not delay the others. */
-  #askWorkers(question: Question, timeoutMs: number, isImmediate: boolean): void {
+  #askWorkers(
+    workers: readonly number[],
+    question: Question,
+    timeoutMs: number,
+    isImmediate: boolean,
+  ): void {
     const { askId } = question;
     let bytes: Uint8Array | undefined;
-    for (const worker of this.outbox.others) {
+    for (const worker of workers) {
+      if (worker === this.#workerIndex) continue;
       bytes ??= serialize(question);
       this.outbox.send([worker], TOPIC.question, bytes, timeoutMs).then(
         (isSent) => isSent || this.#recordAnswer(askId, worker, null),
       );
     }
+    if (!workers.includes(this.#workerIndex)) return;
     void this.#answerOf(question, true, isImmediate).then((answer) =>
       this.#recordAnswer(askId, this.#workerIndex, answer)
     );

@@ -1,13 +1,11 @@
 // The temporary file of a backup: the choice of its folder, and the space that it must leave.
 import { statSync } from "node:fs";
 import type { Config } from "../config/config.ts";
-import { FREE_SPACE_MARGIN_BYTES_MAX } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 import { diskSpaceOf, isInMemory } from "../wal/disk/disk_space.ts";
+import { bytesForOtherFiles } from "../wal/disk/space_policy.ts";
 import { UnlinkedFile } from "./unlinked_file.ts";
 
-/** The share of a small disk that stays free. */
-const MARGIN_RATIO = 1 / 16;
 const REMEDY = "free some space, or set TMPDIR to a writable folder on a disk";
 
 export class BackupFile {
@@ -66,19 +64,14 @@ export class BackupFile {
     this.#file.close();
   }
 
-  /**
-   * Returns how much the file may grow. The WAL rejects writes unless its next snapshot fits, and a
-   * file in memory gets only what the keys leave of `maxmemory`.
-   */
+  /** Returns how much the file may grow. One in memory gets only what the keys leave of `maxmemory`. */
   #spareBytes(): number {
     const { folder } = this.#file;
     const { account } = this.#store;
-    const { freeBytes, totalBytes } = diskSpaceOf(folder);
-    const marginBytes = Math.min(FREE_SPACE_MARGIN_BYTES_MAX, totalBytes * MARGIN_RATIO);
-    const walBytes = this.#isBesideWal ? this.#store.uncompressedBytes() * (1 + MARGIN_RATIO) : 0;
+    const keyBytes = this.#isBesideWal ? this.#store.uncompressedBytes() : 0;
     const memoryBytes = isInMemory(folder)
       ? account.limitBytes - account.usedBytes - this.#length
       : Infinity;
-    return Math.min(freeBytes - marginBytes - walBytes, memoryBytes);
+    return Math.min(bytesForOtherFiles(diskSpaceOf(folder), keyBytes), memoryBytes);
   }
 }

@@ -1,6 +1,6 @@
 // The columns of one version of a table. They never change.
 import { isDirectory, type StoredDirectory } from "./page_directory.ts";
-import { isCount, parseStored } from "./stored_json.ts";
+import { isCount, parseStored, STRINGS_FORMAT } from "./stored_json.ts";
 import {
   DIGITS_PER_UNIT,
   hasUnit,
@@ -11,6 +11,7 @@ import {
   type ValueType,
 } from "./value_type.ts";
 
+export const SCHEMA_BYTES_MAX: number = 40 * 2 ** 20;
 export const COLUMNS_MAX = 4096;
 export const KEY_COLUMNS_MAX = 16;
 /** A row of 1 MiB fits with any number of columns. */
@@ -50,22 +51,29 @@ export interface LiveColumns {
   readonly columns: readonly TableColumn[];
 }
 
-export interface Schema extends StoredDirectory {
-  readonly format: number;
+export interface Schema {
   readonly keys: readonly TableColumn[];
   /** Those of the file. */
   readonly columns: readonly TableColumn[];
   readonly live?: LiveColumns;
 }
 
-export function parseSchema(bytes: Uint8Array, what: string): Schema {
-  return parseStored<Schema>(bytes, what, (schema) => {
-    const { keys, columns } = schema;
-    return isDirectory(schema) && keys.length > 0 &&
-      keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
-      keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn) &&
-      hasValidLiveColumns(schema);
-  });
+/** The value of a schema's key, for a version whose pages are strings. */
+export interface StringSchema extends Schema, StoredDirectory {
+  readonly format: number;
+}
+
+export function parseSchema(bytes: Uint8Array, what: string): StringSchema {
+  const isValid = (schema: StringSchema): boolean => isDirectory(schema) && isSchema(schema);
+  return parseStored(bytes, what, STRINGS_FORMAT, isValid);
+}
+
+/** It may also throw for a value of another shape. */
+export function isSchema(schema: Schema): boolean {
+  const { keys, columns } = schema;
+  return keys.length > 0 && keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
+    keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn) &&
+    hasValidLiveColumns(schema);
 }
 
 export function isKeyType(type: ValueType): boolean {

@@ -21,3 +21,7 @@ export class TableError extends Error {
     return `${this.code} ${this.message}`;
   }
 }
+
+export function unreadableFile(fileName: string, reason: string): TableError {
+  return new TableError(`the table's file ${fileName} cannot be read: ${reason}`);
+}

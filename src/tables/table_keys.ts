@@ -1,6 +1,10 @@
 // The names of a table's keys, which all have one prefix.
 //
 //   mayfly-table:NAME:{NAME}       the manifest, in the slot of the table's name
+//   mayfly-table:NAME:erased:{NAME}  the IDs whose rows are hidden until their files are rewritten
+//
+// Where a table has no files, as in a cluster or an RDB file, its versions are strings:
+//
 //   mayfly-table:NAME:ID:{NAME}    the schema of the version with this ID
 //   mayfly-table:NAME:ID:NUMBER    one of its pages
 import { TABLE_PREFIX } from "../config/table_prefix.ts";
@@ -29,6 +33,10 @@ export function prefixOf(name: string): string {
 
 export function manifestKey(name: string): string {
   return `${prefixOf(name)}{${name}}`;
+}
+
+export function erasedKey(name: string): string {
+  return `${prefixOf(name)}erased:{${name}}`;
 }
 
 export function pagePrefix(name: string, id: string): string {

@@ -3,6 +3,7 @@
 // A part's reply has five strings: whether each row was found, its gathered words, its base in the heap,
 // the heap, and the manifest. It has only the first rows if they are long.
 import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
+import { MANIFEST_BYTES_MAX } from "../../tables/manifest.ts";
 import { manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { stringsOfPart } from "../context/matrix_reply.ts";
@@ -13,7 +14,6 @@ import { GATHERED_ROWS } from "./gathered_rows.ts";
 import { KEY_PAYLOAD_COUNT, KeyWords } from "./key_words.ts";
 import { gatherRows } from "./page_reader.ts";
 import { bytesOfWords, parsePart } from "./table_part.ts";
-import { MANIFEST_BYTES_MAX } from "./table_store.ts";
 
 const MANIFEST_AT = 4;
 

@@ -1,18 +1,17 @@
-// TABLE.SWITCH and TABLE.DROP, and what all changes of a table share: a check in time slices, one write
-// of its manifest with every shard locked, and then the deletion of the keys that it no longer names.
+// What all changes of a table share: a check in time slices, one write of its manifest with every shard
+// locked, and then the freeing of what that no longer names.
 import { TURN_MS_MAX } from "../../limits.ts";
-import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import { CONSISTENCY_QUORUM, type Session } from "../../session.ts";
-import { type Manifest, manifestBytes } from "../../tables/manifest.ts";
+import type { Session } from "../../session.ts";
+import { hasFiles, type Manifest, manifestBytes } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { manifestKey } from "../../tables/table_keys.ts";
+import { erasedKey, manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { loadArguments } from "../context/loaded_arguments.ts";
 import { prepareInTimeSlices } from "../context/turns.ts";
-import { TableAccess } from "./table_access.ts";
-import { nameAt, TableStore } from "./table_store.ts";
+import { askManager } from "./manager_requests.ts";
+import { tableLogLine } from "./table_log.ts";
 import { sweepAndReply } from "./table_sweep.ts";
 
 /** Both methods may throw a `TableError`. */
@@ -22,32 +21,49 @@ export interface Change {
   run(c: CommandContext): void;
 }
 
-/** The WAL's space for a manifest and its key. */
+/** The WAL's space for a manifest of two versions, and for the keys that change with it. */
 export const MANIFEST_LOG_BYTES = 2048;
+const VERSION_LOG_BYTES = 512;
+const DEFAULT_KEEP = 3;
+const DEFAULT_KEEP_WITHOUT_PERSISTENCE = 2;
+
+interface Outcome {
+  readonly call: string;
+  value: unknown;
+  error: TableError | null;
+}
 
 /** The results of checks that took several time slices, for the second run of their commands. */
-const checked = new WeakMap<Session, { call: string; error: TableError | null }>();
+const checked = new WeakMap<Session, Outcome>();
 const batch = new RequestBatch();
 const encoder = new TextEncoder();
 
 /** Runs a check in `prepare()`. Returns false if the command waits for it, and then runs again. */
 export function checkInTimeSlices(c: CommandContext, check: WaitingWork): boolean {
+  return resultInTimeSlices(c, check) !== null;
+}
+
+/** Like `checkInTimeSlices()`, for work with a result. Returns null if the command waits. */
+export function resultInTimeSlices<Value>(
+  c: CommandContext,
+  check: WaitingWork<Value>,
+): { readonly value: Value } | null {
   const { session } = c;
   const call = Array.from({ length: c.argCount }, (_, i) => c.argExcerpt(i)).join(" ");
   const earlier = checked.get(session);
   checked.delete(session);
-  const result = earlier?.call === call ? earlier : { call, error: null };
+  const result: Outcome = earlier?.call === call ? earlier : { call, value: null, error: null };
   function* work(): WaitingWork {
     try {
-      yield* check;
+      result.value = yield* check;
     } catch (error) {
       result.error = TableError.from(error);
     }
   }
   const keep = (): void => void checked.set(session, result);
-  if (result !== earlier && !prepareInTimeSlices(c, work(), keep, TURN_MS_MAX)) return false;
+  if (result !== earlier && !prepareInTimeSlices(c, work(), keep, TURN_MS_MAX)) return null;
   if (result.error !== null) throw result.error;
-  return true;
+  return { value: result.value as Value };
 }
 
 /** Turns a `TableError` of work that replies later into its reply. */
@@ -76,7 +92,7 @@ export function withKey<Result>(c: CommandContext, key: string, use: () => Resul
 
 /** Stores a table's manifest, or deletes it for null. Returns false as the methods of `c` do. */
 export function writeManifest(c: CommandContext, name: string, manifest: Manifest | null): boolean {
-  return c.hasLogSpace(MANIFEST_LOG_BYTES) && withKey(c, manifestKey(name), () => {
+  return c.hasLogSpace(logBytesOf(manifest)) && withKey(c, manifestKey(name), () => {
     const exists = c.findForWrite(1) !== 0;
     if (manifest === null) {
       if (exists) c.remove(1);
@@ -95,63 +111,45 @@ export function noteChange(c: CommandContext, index: number): void {
 
 /** Writes a line about a table to the server log. */
 export function logChange({ services, session }: CommandContext, name: string, text: string): void {
-  const { databaseNumber } = session;
-  const place = databaseNumber === 0 ? "" : ` in database ${databaseNumber}`;
-  services.log("info", `table '${name}'${place}: ${text}`);
+  services.log("info", tableLogLine(name, session.databaseNumber, text));
 }
 
-/** Returns each table's name and the number of its new version. */
-function parseSwitch(c: CommandContext): Map<string, number> {
-  const numbers = new Map<string, number>();
-  for (let at = 1; at < c.argCount; at += 2) {
-    const name = nameAt(c, at);
-    if (numbers.has(name)) throw new TableError(`the table '${name}' is named twice`);
-    if (at + 1 === c.argCount) throw TableError.of(SYNTAX);
-    const number = c.argInteger(at + 1);
-    if (!(number > 0)) throw TableError.of(NOT_AN_INTEGER);
-    numbers.set(name, number);
-  }
-  return numbers;
+/** Returns the WAL's space that `writeManifest()` needs. */
+export function logBytesOf(manifest: Manifest | null): number {
+  return MANIFEST_LOG_BYTES + VERSION_LOG_BYTES * Math.max(0, (manifest?.versions.length ?? 0) - 2);
 }
 
-/** TABLE.SWITCH name version [name version ...] */
-export const SWITCH: Change = {
-  prepare(c: CommandContext): boolean {
-    const access = new TableAccess(c, CONSISTENCY_QUORUM);
-    const versions = [...parseSwitch(c)]
-      .map(([name, number]) => [name, access.tables.versionOf(name, number)] as const);
-    function* check(): WaitingWork {
-      for (const [name, version] of versions) yield* access.checkComplete(name, version);
-    }
-    return checkInTimeSlices(c, check());
-  },
+/** Call it after a `writeManifest()` that has removed all versions with erased rows. */
+export function removeErasedIds(c: CommandContext, name: string): void {
+  if (c.services.cluster !== null) return;
+  withKey(c, erasedKey(name), () => {
+    if (c.findForWrite(1) !== 0) c.remove(1);
+  });
+}
 
-  run(c: CommandContext): void {
-    const tables = TableStore.of(c);
-    const numbers = parseSwitch(c);
-    for (const [name, number] of numbers) tables.versionOf(name, number);
-    if (!c.hasLogSpace(numbers.size * MANIFEST_LOG_BYTES)) return;
-    let index = 1;
-    for (const [name, served] of numbers) {
-      const manifest = tables.requireManifest(name);
-      if (!writeManifest(c, name, { ...manifest, served })) return;
-      noteChange(c, index);
-      const verb = served < manifest.served ? "rolled back" : "switched";
-      if (served !== manifest.served) logChange(c, name, `${verb} to version ${served}`);
-      index += 2;
-    }
-    c.reply.ok();
-  },
-};
+/** Returns the number of versions that a table keeps in addition to a staged one. */
+export function keptCount(
+  { services: { config } }: Pick<CommandContext, "services">,
+  { keep }: Manifest,
+): number {
+  return keep || (config.isPersistent ? DEFAULT_KEEP : DEFAULT_KEEP_WITHOUT_PERSISTENCE);
+}
 
-/** TABLE.DROP name */
-export const DROP: Change = {
-  run(c: CommandContext): void {
-    const name = nameAt(c, 1);
-    const existed = TableStore.of(c).copyOf(manifestKey(name), 0) !== null;
-    if (!writeManifest(c, name, null)) return;
-    if (existed) noteChange(c, 1);
-    if (existed) logChange(c, name, "dropped");
-    sweepAndReply(c, name, (reply) => reply.integer(existed ? 1 : 0));
-  },
-};
+/** Frees the strings or files that only the manifest `before` named, and then replies. */
+export function freeAndReply(
+  c: CommandContext,
+  name: string,
+  before: Manifest | null,
+  finish: Finish,
+): void {
+  if (before !== null && hasFiles(before)) updateAndReply(c, finish);
+  else sweepAndReply(c, name, finish);
+}
+
+/** Replies once the tables' manager has seen the change. A transaction does not wait. */
+export function updateAndReply(c: CommandContext, finish: Finish): void {
+  // The manager also updates every second, so a failed request loses nothing.
+  const updated = askManager(c.services, "update").catch(TableError.from);
+  if (c.isInTransaction) finish(c.reply);
+  else c.park(updated.then(() => finish));
+}

@@ -6,10 +6,11 @@ import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { LOAD_STEPS } from "./load_steps.ts";
 import { checkPart, getPart } from "./remote_pages.ts";
-import { type Change, DROP, SWITCH } from "./table_changes.ts";
+import type { Change } from "./table_changes.ts";
 import { ERASE, ERASE_PART } from "./table_erasure.ts";
 import { tableGet } from "./table_read.ts";
 import { tableInfo, tableList } from "./table_reports.ts";
+import { DROP, SWITCH } from "./version_changes.ts";
 import { fitPart } from "./version_fit.ts";
 
 export const reads = {

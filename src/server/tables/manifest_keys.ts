@@ -1,6 +1,5 @@
 // Finds the keys of the tables' manifests. A shard is scanned only after it has gained one.
 import { latin1 } from "../../bytes/latin1.ts";
-import { TABLES_REPORTED_MAX } from "../../limits.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import {
   isManifestLike,
@@ -50,7 +49,7 @@ export class ManifestKeys {
     // A scan may visit a key twice.
     const found = new Map<string, ManifestKey>();
     const visit = (_: Shard, ref: number): void => {
-      if (found.size >= TABLES_REPORTED_MAX || !isManifestLike(shard, ref)) return;
+      if (!isManifestLike(shard, ref)) return;
       const key = store.copyKey(shard, ref);
       const { view, start, end } = key;
       const text = latin1(new Uint8Array(view.buffer, view.byteOffset + start, end - start));

@@ -4,23 +4,16 @@
 import type { Engine } from "../../engine/engine.ts";
 import { JsonWriter, RESULT_FRAME } from "../../protocol/json_writer.ts";
 import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
-import type { Manifest } from "../../tables/manifest.ts";
 import { inProcessChunks } from "../chunk_pool.ts";
 import { takeJsonText } from "../http/json/json_body.ts";
 import { InternalClient } from "../loader_client.ts";
+import type { WatchedTable } from "./manifest_scan.ts";
 
 const INTERVAL_MS_MIN = 60_000;
 /** A table's next check waits this many times as long as its last one took. */
 const REST_FACTOR = 100;
 /** A check fails while a group has no primary. */
 const RETRY_MS = 5000;
-
-export interface WatchedTable {
-  readonly name: string;
-  /** The database's number as clients see it. */
-  readonly database: number;
-  readonly manifest: Manifest;
-}
 
 /** What the pages of a version have shown. */
 export interface VersionCheck {

@@ -32,6 +32,8 @@ export const COUNTER_ROWS = {
     info: "unreadable_rows", prometheus: "mayfly_unreadable_rows_total" },
   absentColumnReads: { help: "HMATRIX calls that found rows, but one of their fields in none of them.",
     info: "absent_column_reads", prometheus: "mayfly_absent_column_reads_total" },
+  tableLoadsRefused: { help: "Loads of tables that were refused for their source, for space, or for another load.",
+    info: "table_loads_refused", prometheus: "mayfly_table_loads_refused_total" },
   errors: { info: "total_error_replies", history: "errorsPerS" },
   bytesIn: { help: "Bytes received from clients.",
     info: "total_net_input_bytes", prometheus: "mayfly_network_received_bytes_total", history: "bytesInPerS" },

@@ -151,6 +151,17 @@ export function logBytesOf(path: string): number {
   return bytes;
 }
 
+/** Like `Disk.syncDirectory()`, without blocking the thread. */
+export async function syncDirectoryAt(path: string): Promise<void> {
+  const write = platform.syncNeedsWriteAccess;
+  try {
+    using directory = Deno.openSync(path, { read: true, write });
+    await directory.sync();
+  } catch (error) {
+    if (!isSyncUnsupported(error) && !(write && isDirectoryUnwritable(error))) throw error;
+  }
+}
+
 /** A lock on the data directory. It is released when the process ends, even by a crash. */
 export interface DirectoryLock {
   release(): void;

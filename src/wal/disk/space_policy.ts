@@ -25,6 +25,9 @@ const SNAPSHOT_MARGIN = 1 + 1 / 32;
 const OVERHEAD_BYTES_MAX = 1_048_576;
 const OVERHEAD_RATIO = 1 / 64;
 
+/** The share of a small disk that other files leave free, and the margin that they leave a snapshot. */
+const OTHER_FILES_MARGIN_RATIO = 1 / 16;
+
 /** The space that a file system reports, in bytes. Infinity if it is unknown. */
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -40,6 +43,15 @@ export interface DiskUse extends DiskSpace, DataBounds {
   readonly entryBytes: number;
   readonly reservedForLogBytes: number;
   readonly reservedForSnapshotBytes: number;
+}
+
+/**
+ * Returns the space that a backup or a table may take. The WAL rejects writes unless its next snapshot
+ * fits, which has `keyBytes`.
+ */
+export function bytesForOtherFiles({ freeBytes, totalBytes }: DiskSpace, keyBytes: number): number {
+  const marginBytes = Math.min(FREE_SPACE_MARGIN_BYTES_MAX, totalBytes * OTHER_FILES_MARGIN_RATIO);
+  return freeBytes - marginBytes - keyBytes * (1 + OTHER_FILES_MARGIN_RATIO);
 }
 
 /** Returns an upper bound on the next snapshot's size. */

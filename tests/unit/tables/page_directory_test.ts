@@ -4,6 +4,9 @@ import { PagePlanner } from "../../../src/cli/tables/versions/page_planner.ts";
 import { Partition } from "../../../src/cli/tables/versions/partition.ts";
 import { PARTITIONS, Shuffle } from "../../../src/cli/tables/versions/shuffle.ts";
 import {
+  decodeDirectory,
+  type Directory,
+  encodeDirectory,
   isDirectory,
   PageDirectory,
   sliceOf,
@@ -13,21 +16,20 @@ import { hashOf, headerWordsOf } from "../../../src/tables/page_format.ts";
 import { RowLayout } from "../../../src/tables/row_layout.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
-const PREFIX = "mayfly-table:users:0123456789abcdef:";
-const PAGE_BYTES_MAX = 4096 - 20 - PREFIX.length;
+const PAGE_BYTES_MAX = 4096 - 4;
 const LAYOUT = new RowLayout({
   keys: [{ name: "id", type: { name: "string" }, nullCount: 0 }],
   columns: [],
 });
 
-function planOf(hashes: Int32Array, rowWords: number): StoredDirectory {
+function planOf(hashes: Int32Array, rowWords: number): Directory {
   using shuffle = new Shuffle();
   for (const [row, hash] of hashes.entries()) {
     const { words, start } = shuffle.add(hash, rowWords);
     words.i32.set([rowWords, 0x01010101 + row % 255, 0], start);
   }
   const rows = new Partition(shuffle, LAYOUT);
-  const planner = new PagePlanner(shuffle, PREFIX);
+  const planner = new PagePlanner(shuffle);
   for (let partition = 0; partition < PARTITIONS; partition++) {
     rows.checkKeys(partition);
     planner.add(rows);
@@ -35,7 +37,7 @@ function planOf(hashes: Int32Array, rowWords: number): StoredDirectory {
   return planner.finish();
 }
 
-function placesOf(plan: StoredDirectory, hashes: Int32Array): Int32Array {
+function placesOf(plan: Directory, hashes: Int32Array): Int32Array {
   const places = new Int32Array(hashes.length);
   new PageDirectory(plan).place(hashes, hashes.length, places);
   return places;
@@ -57,7 +59,7 @@ Deno.test("PageDirectory gives any hash a page, in the order of the hashes", () 
   const hashes = fc.int32Array({ maxLength: 200, size: "max" });
   const holds = fc.property(hashes, fc.constantFrom(3, 300, 2000), hashes, (own, words, others) => {
     const plan = planOf(own, words);
-    assert.ok(isDirectory(plan));
+    assert.ok(isDirectory(encodeDirectory(plan)));
     const asked = new Int32Array(Uint32Array.of(0, ...own, ...others, -1).sort());
     const places = placesOf(plan, asked);
     assert.deepEqual(places, places.toSorted());
@@ -74,7 +76,7 @@ Deno.test("PageDirectory finds a slice's page, however unequal the pages are", (
     const pageSlices = Uint8Array.from(counts).toBase64();
     const plan = { pageCount: counts.length, binBits: 0, sliceCount: pages.length, pageSlices };
     const expected = hashes.map((hash) => pages[Math.floor(sliceOf(hash, pages.length))]);
-    assert.deepEqual(placesOf(plan, hashes), expected);
+    assert.deepEqual(placesOf(decodeDirectory(plan), hashes), expected);
   });
   fc.assert(holds, { numRuns: 60 });
 });

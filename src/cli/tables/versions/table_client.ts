@@ -1,9 +1,20 @@
 // What the `mayfly table` commands ask a server about its tables.
-import { type Manifest, parseManifest, type Version } from "../../../tables/manifest.ts";
-import { parseSchema, type Schema } from "../../../tables/schema.ts";
+import { resultOf, runPaced, type WaitingWork } from "../../../runtime/pacing.ts";
+import { CHUNK_BYTES } from "../../../tables/file_builder.ts";
+import { fileNameOf } from "../../../tables/file_format.ts";
+import type { ByteSource } from "../../../tables/file_reading.ts";
+import {
+  type Manifest,
+  parseManifest,
+  type Version,
+  type VersionState,
+} from "../../../tables/manifest.ts";
+import { parseSchema, type StringSchema } from "../../../tables/schema.ts";
+import { TableError } from "../../../tables/table_error.ts";
 import { manifestKey, schemaKey } from "../../../tables/table_keys.ts";
 import { type ClientOptions, endpointOf } from "../../client/client_options.ts";
 import { ErrorReply, type RawReply } from "../../client/connection.ts";
+import type { Words } from "../../transfer/log_reader.ts";
 import { TableTarget } from "../table_target.ts";
 
 export interface ServerOptions extends ClientOptions {
@@ -27,6 +38,9 @@ export interface VersionInfo {
   readonly live_key: string | null;
   readonly key: readonly ColumnInfo[];
   readonly columns: readonly ColumnInfo[];
+  readonly state: VersionState;
+  readonly resident: number;
+  readonly rewrite_pending: number;
 }
 
 /** The reply of TABLE.INFO. */
@@ -38,6 +52,10 @@ export interface TableInfo {
   readonly load_percent: number | null;
   readonly abandoned: number;
   readonly versions: readonly VersionInfo[];
+  readonly keep: number;
+  readonly load_phase: string | null;
+  readonly load_idle_seconds: number | null;
+  readonly disk_reads: number;
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -50,7 +68,7 @@ export class TableClient implements Disposable {
   }
 
   /** Sends a command that is safe to repeat to the primary of the table `name`. */
-  async ask(name: string, command: readonly string[]): Promise<RawReply> {
+  async ask(name: string, command: Words): Promise<RawReply> {
     const { target } = this;
     const key = new TextEncoder().encode(name);
     try {
@@ -72,7 +90,7 @@ export class TableClient implements Disposable {
       const reason = cause.reason.startsWith("ERR unknown command")
         ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`
         : cause.reason.slice("ERR ".length);
-      throw new Error(reason, { cause });
+      throw new TableError(reason);
     }
   }
 
@@ -91,14 +109,32 @@ export class TableClient implements Disposable {
   }
 
   /** Returns null if the schema is missing. */
-  async schema(name: string, { id }: Version): Promise<Schema | null> {
+  async schema(name: string, { id }: Version): Promise<StringSchema | null> {
     const bytes = await this.ask(name, ["GET", schemaKey(name, id)]) as Uint8Array | null;
     return bytes && parseSchema(bytes, `the schema of the table '${name}'`);
+  }
+
+  /** Returns the file of a kept version. */
+  fileOf(name: string, { id, bytes }: Version): ByteSource {
+    const ask = (offset: number, length: number): Promise<RawReply> =>
+      this.ask(name, ["TABLE.LOAD", "READ", name, id, `${offset}`, `${length}`]);
+    function* read(into: Uint8Array, offset: number): WaitingWork {
+      for (let at = 0; at < into.length; at += CHUNK_BYTES) {
+        const length = Math.min(CHUNK_BYTES, into.length - at);
+        into.set((yield* resultOf(ask(offset + at, length))) as Uint8Array, at);
+      }
+    }
+    return { fileName: fileNameOf(name, id), bytes, read };
   }
 
   [Symbol.dispose](): void {
     this.target[Symbol.dispose]();
   }
+}
+
+/** Runs work that reads a `ByteSource` in a tool, which has no other clients to serve. */
+export async function completed<Result>(work: WaitingWork<Result>): Promise<Result> {
+  return (await runPaced(work, { sliceMs: Infinity, pause: () => Promise.resolve() }))!;
 }
 
 /** In RESP2, a map is an array of names and values. Each array within this reply holds maps. */

@@ -1,6 +1,7 @@
 // `mayfly table ...`: its subcommands and their flags. Their code is loaded on use.
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { SUBCOMMANDS } from "../../../config/subcommands.ts";
+import { KEEP_MAX } from "../../../tables/manifest.ts";
 import { TABLE_NAME, TABLE_NAME_RULE } from "../../../tables/table_keys.ts";
 import { addClientOptions, integerParser, timeParser } from "../../client/client_options.ts";
 import { EXIT_USAGE, ToolFailure, type ToolOutput } from "../../tool_failure.ts";
@@ -21,6 +22,8 @@ import type { VerifyOptions } from "./table_verify.ts";
 const SOURCE_HELP = "a Parquet file or folder";
 const parseVersion = integerParser(1, Number.MAX_SAFE_INTEGER);
 
+type VersionOptions = ServerOptions & { readonly version?: number };
+
 export function tableCommand(output: ToolOutput): Command {
   const table = new Command("table").description(SUBCOMMANDS.table).usage("<command>")
     .argument("[tool]");
@@ -31,17 +34,19 @@ export function tableCommand(output: ToolOutput): Command {
   };
   const operate =
     (operation: keyof typeof Operations) =>
-    async (names: string | string[], options: ServerOptions): Promise<void> => {
+    async (names: string | string[], options: VersionOptions): Promise<void> => {
       const { TableClient } = await import("./table_client.ts");
       const operations = await import("./table_operations.ts");
       using client = await TableClient.connect(options);
-      await operations[operation](client, [names].flat(), output);
+      await operations[operation](client, [names].flat(), output, options.version);
     };
   addLoad(add("load", "Load a Parquet file or folder as a new version, and serve it"), output);
-  add("rollback", "Serve the older version of tables, all at once")
+  add("rollback", "Serve the previous version of tables, all at once")
     .argument("<names...>", "the tables", parseNextName).action(operate("rollBack"));
-  add("switch", "Serve the newest version of tables, all at once")
-    .argument("<names...>", "the tables", parseNextName).action(operate("switchToNewest"));
+  add("switch", "Serve the staged version of tables, all at once")
+    .argument("<names...>", "the tables", parseNextName)
+    .option("--version <number>", "this version, even if it was rolled back", parseVersion)
+    .action(operate("switchVersion"));
   add("status", "Show the versions of tables; exits with 1 if one is stale or incomplete")
     .argument("[names...]", "the tables (default: all)", parseNextName).action(operate("status"));
   add("verify", "Compare every cell of a table with a file")
@@ -54,7 +59,9 @@ export function tableCommand(output: ToolOutput): Command {
       await verifyTable(name, path, options, output);
     });
   add("drop", "Remove a table with all its versions")
-    .argument("<name>", "the table", parseName).action(operate("drop"));
+    .argument("<name>", "the table", parseName)
+    .option("--version <number>", "only this version, which must not be served", parseVersion)
+    .action(operate("drop"));
   for (const command of table.commands) {
     command.option("--db <number>", "the database of the tables", integerParser(0, DATABASE_MAX));
     addClientOptions(command);
@@ -80,7 +87,11 @@ function addLoad(command: Command, output: ToolOutput): void {
       timeParser("s", 0, TTL_SECONDS_MAX),
     )
     .option("--version <number>", "a higher number than the next, such as a date", parseVersion)
-    .option("--keep <count>", "1 drops the old version after the switch", integerParser(1, 2), 2)
+    .option(
+      "--keep <count>",
+      "the versions to keep; later loads keep a count above 1 (default: 3)",
+      integerParser(1, KEEP_MAX),
+    )
     .addOption(new Option("--no-switch", "only stage the version, for mayfly table switch"))
     .option("--force", "accept a suspicious version, and a tie of --latest between files")
     .addOption(rateOption())

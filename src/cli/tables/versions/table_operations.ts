@@ -1,6 +1,12 @@
 // `mayfly table rollback`, `switch`, `drop` and `status`.
 import { counted } from "../../../config/counted.ts";
 import { formatMemorySize } from "../../../config/memory_size.ts";
+import {
+  type Manifest,
+  type Version,
+  versionOf,
+  type VersionState,
+} from "../../../tables/manifest.ts";
 import type { ToolOutput } from "../../tool_failure.ts";
 import { columnLines } from "../summary_lines.ts";
 import type { TableClient, TableInfo, VersionInfo } from "./table_client.ts";
@@ -12,26 +18,52 @@ const TIME_UNITS: readonly (readonly [unit: string, seconds: number])[] = [
   ["s", 1],
 ];
 
-export type Operation = (client: TableClient, names: string[], output: ToolOutput) => Promise<void>;
+/** `number` is that of `--version`. */
+export type Operation = (
+  client: TableClient,
+  names: string[],
+  output: ToolOutput,
+  number?: number,
+) => Promise<void>;
 
-export const rollBack: Operation = (client, names, output) =>
-  switchAll(client, names, output, ({ name, served, versions }) => {
-    const older = versions.find(({ version }) => version < (served ?? 0));
-    if (older === undefined) throw new Error(`the table '${name}' keeps no older version`);
-    return older;
+export const rollBack: Operation = async (client, names, output) => {
+  const chosen = await chooseVersions(client, names, ({ versions }, name) => {
+    const previous = versions.findLast(({ state }) => state === "previous");
+    if (previous === undefined) throw new Error(`the table '${name}' keeps no older version`);
+    return previous;
   });
+  await switchAll(client, chosen, output);
+};
 
-export const switchToNewest: Operation = (client, names, output) =>
-  switchAll(client, names, output, ({ name, versions }) => {
-    if (versions.length === 0) throw new Error(`the table '${name}' has no version`);
-    return versions.at(-1)!;
+/** If only some tables changed, they would no longer match. */
+export const switchVersion: Operation = async (client, names, output, number) => {
+  const chosen = await chooseVersions(client, names, (manifest, name) => {
+    if (number !== undefined) return versionOf(manifest, name, number);
+    if (manifest.versions.length === 0) throw new Error(`the table '${name}' has no version`);
+    return manifest.versions.at(-1)!;
   });
+  const namesIn = (...states: VersionState[]): string[] =>
+    [...chosen].filter(([, { state }]) => states.includes(state)).map(([name]) => `'${name}'`);
+  const unstaged = namesIn("served", "rolled back");
+  const hasRolledBack = namesIn("rolled back").length > 0;
+  if (number === undefined && (hasRolledBack || unstaged.length % chosen.size > 0)) {
+    const remedy = hasRolledBack
+      ? "name a version that was rolled back with --version"
+      : "switch only the others";
+    throw new Error(
+      `no version is staged for ${unstaged.join(", ")}, so no table was switched: ` +
+        `load it with --no-switch, or ${remedy}`,
+    );
+  }
+  await switchAll(client, chosen, output);
+};
 
-export const drop: Operation = async (client, [name], output) => {
-  if (await client.ask(name, ["TABLE.DROP", name]) === 0) {
+export const drop: Operation = async (client, [name], output, number) => {
+  const version = number === undefined ? [] : ["VERSION", `${number}`];
+  if (await client.ask(name, ["TABLE.DROP", name, ...version]) === 0) {
     throw new Error(`no such table '${name}'`);
   }
-  output.print(`${name}: dropped\n`);
+  output.print(`${name}: dropped${number === undefined ? "" : ` version ${number}`}\n`);
 };
 
 export const status: Operation = async (client, names, output) => {
@@ -45,31 +77,34 @@ export const status: Operation = async (client, names, output) => {
   if (problems.length > 0) throw new Error(problems.join("; "));
 };
 
-/** Switches all tables in one command. If only some would change, they would no longer match. */
-async function switchAll(
+async function chooseVersions(
   client: TableClient,
   names: readonly string[],
+  choose: (manifest: Manifest, name: string) => Version,
+): Promise<Map<string, Version>> {
+  const chosen = new Map<string, Version>();
+  for (const name of names) chosen.set(name, choose(await client.manifest(name), name));
+  return chosen;
+}
+
+/** Switches all tables in one command. */
+async function switchAll(
+  client: TableClient,
+  chosen: ReadonlyMap<string, Version>,
   output: ToolOutput,
-  choose: (table: TableInfo) => VersionInfo,
 ): Promise<void> {
-  const chosen = new Map<string, VersionInfo>();
-  const unchanged = new Set<string>();
-  for (const name of names) {
-    const table = await client.info(name);
-    chosen.set(name, choose(table));
-    if (chosen.get(name)!.version === table.served) unchanged.add(`'${name}'`);
+  const pairs = [...chosen].flatMap(([name, { number }]) => [name, String(number)]);
+  await client.ask(pairs[0], ["TABLE.SWITCH", ...pairs]);
+  for (const [name, { number, loadedAtMs }] of chosen) {
+    const age = timeText(Math.max(0, Date.now() - loadedAtMs) / 1000);
+    output.print(`${name}: version ${number} is served, loaded ${age} ago\n`);
   }
-  if (unchanged.size > 0 && unchanged.size < chosen.size) {
-    throw new Error(
-      `no version is staged for ${[...unchanged].join(", ")}, so no table was switched: ` +
-        "load it with --no-switch, or switch only the others",
-    );
-  }
-  const pairs = [...chosen].flatMap(([name, { version }]) => [name, String(version)]);
-  await client.ask(names[0], ["TABLE.SWITCH", ...pairs]);
-  for (const [name, { version, age_seconds: age }] of chosen) {
-    output.print(`${name}: version ${version} is served, loaded ${timeText(age)} ago\n`);
-  }
+}
+
+function describeLoad(table: TableInfo): string {
+  const { load_percent: percent, load_phase: phase, load_idle_seconds: idleS } = table;
+  const details = phase ? `, ${phase}, last progress ${timeText(idleS!)} ago` : "";
+  return `a load is running (${percent} %${details})`;
 }
 
 function describeTable(table: TableInfo): string[] {
@@ -77,8 +112,9 @@ function describeTable(table: TableInfo): string[] {
   const facts = [
     served === null ? "no version is served" : `version ${served} is served`,
     ...maxAge === null ? [] : [`its --max-age is ${timeText(maxAge)}`],
-    ...loading ? [`a load is running (${table.load_percent} %)`] : [],
+    ...loading ? [describeLoad(table)] : [],
     ...abandoned ? ["the last load did not end"] : [],
+    ...table.disk_reads > 0 ? [`${counted(table.disk_reads, "read")} from disk`] : [],
   ];
   return [`${name}: ${facts.join(", ")}`, ...versions.toReversed().flatMap(describeVersion)];
 }
@@ -92,19 +128,25 @@ function describeVersion(info: VersionInfo): string[] {
     ),
   ]);
   const size = `${counted(rows, "row")}, ${formatMemorySize(bytes)}`;
+  const facts = [
+    info.state,
+    `loaded ${timeText(age)} ago, ${size}`,
+    info.resident === 0 ? "on disk" : "resident",
+    ...info.rewrite_pending ? ["a rewrite without its erased rows is pending"] : [],
+  ];
   return [
-    `  version ${version}: loaded ${timeText(age)} ago, ${size}`,
+    `  version ${version}: ${facts.filter(Boolean).join(", ")}`,
     ...lines.map((line) => `    ${line}`),
   ];
 }
 
 function problemsOf(table: TableInfo): string[] {
-  const { name, served, max_age_seconds: maxAge, loading, versions } = table;
+  const { name, served, max_age_seconds: maxAge, abandoned, versions } = table;
   const problems = versions.filter((it) => it.bad_pages > 0).map((it) =>
     `version ${it.version} of '${name}' is incomplete: ${it.bad_pages} of its ` +
     `${counted(it.pages, "page")} are missing or damaged`
   );
-  if (versions.length === 0 && !loading) {
+  if (versions.length === 0 && abandoned) {
     problems.push(`'${name}' is incomplete: its first load did not end`);
   }
   const age = versions.find(({ version }) => version === served)?.age_seconds;

@@ -2,9 +2,13 @@
 import { compareBytes } from "../../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../../bytes/latin1.ts";
 import { counted } from "../../../config/counted.ts";
+import { PageScan, readDescription, readIndex } from "../../../tables/file_reading.ts";
+import { hasFiles, type Version } from "../../../tables/manifest.ts";
+import { decodeDirectory, type Directory } from "../../../tables/page_directory.ts";
 import { PageScheme } from "../../../tables/page_format.ts";
 import { type Cell, isVariable, NONE, type RowLayout } from "../../../tables/row_layout.ts";
 import type { Schema } from "../../../tables/schema.ts";
+import { pagePrefix } from "../../../tables/table_keys.ts";
 import { typeText } from "../../../tables/value_type.ts";
 import { WordBuffer } from "../../../tables/word_buffer.ts";
 import type { ToolOutput } from "../../tool_failure.ts";
@@ -13,7 +17,8 @@ import { SkippedKeys } from "../../transfer/skipped_keys.ts";
 import { RowRate } from "../row_rate.ts";
 import { Table } from "../table.ts";
 import { EncodedVersion } from "./encoded_version.ts";
-import { type ServerOptions, TableClient } from "./table_client.ts";
+import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { batchesOf } from "./string_upload.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
 
 export interface VerifyOptions extends ServerOptions {
@@ -23,6 +28,14 @@ export interface VerifyOptions extends ServerOptions {
 
 /** A page's rows by the bytes of their keys. Each has its key for messages, and its cells and tail. */
 type Rows = Map<string, { readonly key: string; readonly rest: WordBuffer }>;
+
+/** A version on the server. */
+interface StoredPages {
+  readonly schema: Schema;
+  readonly seed: string;
+  readonly directory: Directory;
+  compare(version: EncodedVersion, comparison: PageComparison): Promise<void>;
+}
 
 export async function verifyTable(
   name: string,
@@ -38,29 +51,60 @@ export async function verifyTable(
     const missing = options.version === undefined ? "served version" : `version ${options.version}`;
     throw new Error(`the table '${name}' has no ${missing}`);
   }
-  const schema = await client.schema(name, stored);
-  if (schema === null) throw new Error(`the schema of the table '${name}' is missing`);
+  const pages = await (hasFiles(manifest) ? openFile : openStrings)(client, name, stored);
+  const { schema, seed, directory } = pages;
   const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
   const table = new Table(path, output.warn, key);
   const typed = typedColumns(table, key, columns);
   checkTypes(typed, schema, path);
-  using version = new EncodedVersion(table, typed, name, stored.id, line);
+  using version = new EncodedVersion(table, typed, seed, line);
   await version.read({ ...options, allowsTies: true });
-  const scheme = new PageScheme(stored.id, stored.pageCount, schema.binBits);
+  const scheme = new PageScheme(seed, directory.pageCount, directory.binBits);
   const comparison = new PageComparison(version.layout, scheme);
-  const batches = version.batches(schema, new RowRate());
-  await client.target.run(batches, async (batch, link) => {
-    for (const [i, page] of (await link.getStrings(batch)).entries()) {
-      const number = Number(batch.keys.textOf(i).split(":").at(-1));
-      comparison.compare(number, batch.columns[0].bytesOf(i), page);
-    }
-  });
+  await pages.compare(version, comparison);
   line.clear();
   const { differences, unequalCount } = comparison;
   const equal = `${version.rowCount - unequalCount} of ${counted(version.rowCount, "row")} equal`;
   const headline = `${name}: ${equal} in version ${stored.number}, in ${line.seconds.toFixed(2)} s`;
   output.print(`${[headline, ...differences.lines("different")].join("\n")}\n`);
   if (differences.count > 0) throw new Error(`found ${counted(differences.count, "difference")}`);
+}
+
+async function openFile(client: TableClient, name: string, stored: Version): Promise<StoredPages> {
+  const file = client.fileOf(name, stored);
+  const footer = await completed(readDescription(file));
+  const index = await completed(readIndex(file, footer));
+  const directory = { ...footer, firstSlices: index.firstSlices };
+  async function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
+    const scan = new PageScan(file, footer, index);
+    let doneCount = 0;
+    for (const { number, bytes, rowCount } of version.pages(directory)) {
+      comparison.compare(number, bytes, await completed(scan.next()));
+      doneCount += rowCount;
+      version.reportPages(doneCount);
+    }
+  }
+  return { schema: footer.schema, seed: footer.seed, directory, compare };
+}
+
+async function openStrings(
+  client: TableClient,
+  name: string,
+  stored: Version,
+): Promise<StoredPages> {
+  const schema = await client.schema(name, stored);
+  if (schema === null) throw new Error(`the schema of the table '${name}' is missing`);
+  const directory = decodeDirectory(schema);
+  function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
+    const batches = batchesOf(version, directory, pagePrefix(name, stored.id), new RowRate(), []);
+    return client.target.run(batches, async (batch, link) => {
+      for (const [i, page] of (await link.getStrings(batch)).entries()) {
+        const number = Number(batch.keys.textOf(i).split(":").at(-1));
+        comparison.compare(number, batch.columns[0].bytesOf(i), page);
+      }
+    });
+  }
+  return { schema, seed: stored.id, directory, compare };
 }
 
 function checkTypes(typed: TypedColumns, schema: Schema, path: string): void {

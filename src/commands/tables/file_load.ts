@@ -1,0 +1,223 @@
+// The steps of TABLE.LOAD that create, write and read the files of versions.
+import { counted } from "../../config/counted.ts";
+import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
+import { FILE_BYTES_MAX, fileNameOf } from "../../tables/file_format.ts";
+import {
+  fileIdOf,
+  hasFiles,
+  KEEP_MAX,
+  type Manifest,
+  MANIFEST_BYTES_MAX,
+  parseManifest,
+  type Version,
+} from "../../tables/manifest.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { olderThanRollback, without } from "../../tables/version_states.ts";
+import type { CommandContext, Finish } from "../context/context.ts";
+import { writeValue } from "../context/reply_value.ts";
+import { runInTimeSlices } from "../context/turns.ts";
+import type { Services } from "../services.ts";
+import { claimedManifest, countAt, NAME_AT, REST_AT, type Step, stepOf } from "./load_claims.ts";
+import { askManager, type Reservation } from "./manager_requests.ts";
+import {
+  type Change,
+  checkInTimeSlices,
+  freeAndReply,
+  logChange,
+  noteChange,
+  orErrorReply,
+  removeErasedIds,
+  resultInTimeSlices,
+  writeManifest,
+} from "./table_changes.ts";
+import { checkedFooter } from "./version_check.ts";
+
+const READ_BYTES_MAX = 2 ** 20;
+
+/** A version that a load has written. */
+export type NewVersion = Pick<Version, "id" | "pageCount" | "bytes" | "rowCount">;
+
+interface Room extends Reservation {
+  /** The load's. */
+  readonly id: string;
+  /** The versions that the reservation has counted as gone. */
+  readonly dropped: readonly Version[];
+}
+
+/** The last reservation of each client, for `run()`. A command that waits for the WAL starts again. */
+const rooms = new WeakMap<CommandContext["session"], Room>();
+
+/** Syncs a load's file and checks its footer. A version that will be served is also read in. */
+export function* completeFile(
+  services: Services,
+  name: string,
+  version: NewVersion,
+  willBeServed: boolean,
+): WaitingWork {
+  const fileName = fileNameOf(name, version.id);
+  yield* resultOf(askManager(services, "finish", fileName));
+  yield* checkedFooter(services.tableFolder, name, version, true);
+  if (willBeServed) yield* resultOf(askManager(services, "readIn", fileName));
+}
+
+function* createFiles(
+  services: Services,
+  { name, id }: Step,
+  manifest: Manifest,
+  lengths: readonly number[],
+): WaitingWork<Room> {
+  const orders = lengths.map((bytes, i) => ({
+    fileName: fileNameOf(name, fileIdOf(id, i)),
+    bytes,
+  }));
+  const droppable = hasFiles(manifest) ? olderThanRollback(manifest) : [];
+  const droppableBytes = droppable.map(({ bytes }) => bytes);
+  const reservation = yield* resultOf(askManager(services, "create", orders, droppableBytes));
+  return { ...reservation, id, dropped: droppable.slice(0, reservation.droppedCount) };
+}
+
+function lengthsOf(c: CommandContext): number[] {
+  const count = c.argCount - REST_AT;
+  if (count > KEEP_MAX + 1) throw new TableError(`a table has at most ${KEEP_MAX + 1} versions`);
+  const lengths = Array.from({ length: count }, (_, i) => countAt(c, REST_AT + i, 1));
+  if (lengths.every((bytes) => bytes <= FILE_BYTES_MAX)) return lengths;
+  throw new TableError("the version is too large: a version has less than 256 GiB");
+}
+
+function restoredManifest(c: CommandContext, { name, id }: Step): Manifest {
+  const manifest = parseManifest(c.argBytes(REST_AT).subarray(0, MANIFEST_BYTES_MAX), name);
+  if (hasFiles(manifest) && manifest.versions.every((it, i) => it.id === fileIdOf(id, i))) {
+    return manifest;
+  }
+  throw new TableError("the manifest does not name the files of this load");
+}
+
+function* writeRange(
+  services: Services,
+  fileName: string,
+  written: Promise<void>,
+): WaitingWork<Finish> {
+  try {
+    yield* resultOf(written);
+  } catch (error) {
+    yield* resultOf(askManager(services, "discard", fileName));
+    throw error;
+  }
+  return (reply) => reply.ok();
+}
+
+function* readRange(
+  { tableFolder }: Services,
+  fileName: string,
+  offset: number,
+  length: number,
+): WaitingWork<Finish> {
+  using file = tableFolder.open(fileName);
+  const bytes = new Uint8Array(length);
+  yield* file.read(bytes, offset);
+  return (reply) => writeValue(reply, bytes);
+}
+
+/** Returns a step that takes no lock. */
+function withoutLock(start: (c: CommandContext, step: Step) => WaitingWork<Finish>): Change {
+  return {
+    prepare(c: CommandContext): boolean {
+      runInTimeSlices(c, orErrorReply(start(c, stepOf(c))));
+      return false;
+    },
+    run(): void {},
+  };
+}
+
+export const FILE_STEPS = {
+  /**
+   * TABLE.LOAD CREATE name id bytes [bytes ...]
+   *
+   * It replies with the numbers of the versions that it has dropped, and with 1 if another load of
+   * this size would fit afterwards.
+   */
+  create: {
+    prepare(c: CommandContext): boolean {
+      const { services, session } = c;
+      if (services.cluster !== null) throw new TableError("a cluster keeps no tables in files");
+      const step = stepOf(c);
+      if (rooms.get(session)?.id === step.id) return true;
+      const work = createFiles(services, step, claimedManifest(step), lengthsOf(c));
+      const room = resultInTimeSlices(c, work);
+      if (room !== null) rooms.set(session, room.value);
+      return room !== null;
+    },
+
+    run(c: CommandContext): void {
+      const step = stepOf(c);
+      const { name } = step;
+      const { dropped: planned, spareBytes } = rooms.get(c.session)!;
+      const before = claimedManifest(step);
+      // A rollback may have come in between.
+      const dropped = olderThanRollback(before)
+        .filter(({ number }) => planned.some((it) => it.number === number));
+      const manifest = without(before, dropped);
+      const numbers = dropped.map(({ number }) => number);
+      const freeableBytes = manifest.versions
+        .reduce((sum, { state, bytes }) => state === "served" ? sum : sum + bytes, 0);
+      const fitsAgain = spareBytes + freeableBytes >= Math.max(...lengthsOf(c));
+      const finish: Finish = (reply) => writeValue(reply, [numbers, Number(fitsAgain)]);
+      if (dropped.length === 0) return finish(c.reply);
+      if (!writeManifest(c, name, manifest)) return;
+      noteChange(c, NAME_AT);
+      for (const number of numbers) logChange(c, name, `dropped version ${number} to make room`);
+      freeAndReply(c, name, before, finish);
+    },
+  },
+
+  /** TABLE.LOAD WRITE name id file offset bytes */
+  write: withoutLock((c, step) => {
+    claimedManifest(step);
+    const fileName = fileNameOf(step.name, fileIdOf(step.id, countAt(c, REST_AT, 0, KEEP_MAX)));
+    const offset = countAt(c, REST_AT + 1, 0, FILE_BYTES_MAX);
+    const written = c.services.tableFolder.write(fileName, offset, c.argBytes(REST_AT + 2));
+    return writeRange(c.services, fileName, written);
+  }),
+
+  /** TABLE.LOAD READ name id offset length, where the ID is that of a kept version. */
+  read: withoutLock((c, { tables, name, id }) => {
+    if (!tables.requireManifest(name).versions.some((version) => version.id === id)) {
+      throw new TableError(`the version of the table '${name}' was dropped or rewritten`);
+    }
+    const offset = countAt(c, REST_AT, 0, FILE_BYTES_MAX);
+    const length = countAt(c, REST_AT + 1, 0, READ_BYTES_MAX);
+    return readRange(c.services, fileNameOf(name, id), offset, length);
+  }),
+
+  /** TABLE.LOAD RESTORE name id manifest, which replaces all versions by the load's files. */
+  restore: {
+    prepare(c: CommandContext): boolean {
+      const { services } = c;
+      const step = stepOf(c);
+      const { versions } = restoredManifest(c, step);
+      claimedManifest(step);
+      function* check(): WaitingWork {
+        for (const version of versions) {
+          yield* completeFile(services, step.name, version, version.state === "served");
+        }
+      }
+      return checkInTimeSlices(c, check());
+    },
+
+    run(c: CommandContext): void {
+      const step = stepOf(c);
+      const { name } = step;
+      const before = claimedManifest(step);
+      const restored = restoredManifest(c, step);
+      const versions = restored.versions.map((
+        { number, id, state, loadedAtMs, rowCount, pageCount, bytes },
+      ) => ({ number, id, state, loadedAtMs, rowCount, pageCount, bytes }));
+      const lastNumber = Math.max(before.lastNumber, restored.lastNumber);
+      if (!writeManifest(c, name, { ...restored, lastNumber, versions, claim: null })) return;
+      removeErasedIds(c, name);
+      noteChange(c, NAME_AT);
+      logChange(c, name, `restored ${counted(versions.length, "version")}`);
+      freeAndReply(c, name, before, (reply) => reply.ok());
+    },
+  },
+} satisfies Record<string, Change>;

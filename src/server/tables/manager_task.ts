@@ -1,0 +1,45 @@
+// The first worker's periodic task for tables. It loads their manager only once there is a table or a file.
+import { readdirSync } from "node:fs";
+import type { ManagerAnswer, ManagerRequest } from "../../commands/tables/manager_requests.ts";
+import { ProcessState } from "../../config/settings.ts";
+import type { Engine } from "../../engine/engine.ts";
+import type { Task } from "../../process/ticker.ts";
+import { lateImport, LoadFailure } from "../../runtime/late_import.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import { SECOND_MS } from "../../runtime/second_timer.ts";
+import { manifestsAdded } from "../../store/store.ts";
+import { TableError } from "../../tables/table_error.ts";
+import type { WorkerFolder } from "./worker_folder.ts";
+
+export function tableManagerTask(
+  engine: Engine,
+  folder: WorkerFolder,
+  fail: (error: unknown) => void,
+): Task {
+  const { store, services: { settings, bus } } = engine;
+  const load = lateImport("the tables' manager", async () => {
+    const { TableManager } = await awaitInRuntime(import("./table_manager.ts"));
+    const manager = new TableManager(engine, folder, fail);
+    await manager.files.list();
+    return manager;
+  });
+  bus.answer("table-manager", async (request): Promise<ManagerAnswer> => {
+    const { call, args } = request as ManagerRequest;
+    try {
+      const manager = await load();
+      return { result: await Reflect.apply(manager[call], manager, args) };
+    } catch (error) {
+      if (!(error instanceof TableError || error instanceof LoadFailure)) fail(error);
+      return { error: (error as Error).message };
+    }
+  });
+  const hasFiles = folder.path !== null &&
+    readdirSync(folder.path).some((name) => name.startsWith("snapshot-table-"));
+  return (): number => {
+    if (settings.state === ProcessState.READY && (hasFiles || store.shards.some(manifestsAdded))) {
+      // The next second repeats a failed import.
+      load().then((manager) => manager.update(), () => {}).catch(fail);
+    }
+    return SECOND_MS;
+  };
+}

@@ -1,0 +1,122 @@
+// One worker's descriptors for the files of tables.
+//
+// Without persistence, the files are unlinked. Deno lets no thread use another's descriptor, so every
+// worker opens such a file before it loses its name, and keeps it open until it is deleted.
+import type { OpenTableFile, TableFolder } from "../../commands/tables/table_folder.ts";
+import { TABLE_FILES_OPEN_MAX } from "../../limits.ts";
+import type { Bus } from "../../process/bus.ts";
+import { awaitInRuntime } from "../../runtime/runtime_work.ts";
+import { TableError, unreadableFile } from "../../tables/table_error.ts";
+import type { BoundedStore } from "../../wal/disk/data_bounds.ts";
+import { diskSpaceOf } from "../../wal/disk/disk_space.ts";
+import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";
+import { Descriptor, FileUse } from "./file_descriptor.ts";
+import { RangeWriter } from "./range_writer.ts";
+
+/** What the first worker reports to all. `path` is that of a temporary file. */
+export interface FileEvent {
+  readonly kind: "created" | "finished" | "deleted";
+  readonly fileName: string;
+  readonly path?: string;
+}
+
+/** Two writes of a load are in flight. A new buffer for each would cause full garbage collections. */
+const SPARE_BUFFERS_MAX = 2;
+const SPARE_BUFFER_BYTES = 2 ** 19 + 2 ** 16;
+
+/** Returns the name of a file until it is finished. No backup copies it, and a start deletes it. */
+export function partialNameOf(fileName: string): string {
+  return fileName.replace(/^snapshot-(.*)\.mfs$/, "$1.tmp");
+}
+
+export class WorkerFolder implements TableFolder {
+  /** The least recently used comes first. */
+  readonly #descriptors = new Map<string, Descriptor>();
+  /** Those of the unlinked files that are not finished. */
+  readonly #writers = new Map<string, RangeWriter>();
+  readonly #listeners: ((fileName: string) => void)[] = [];
+  readonly #spareBuffers: Uint8Array[] = [];
+
+  /** `path` is the data directory, or null without persistence. */
+  constructor(readonly path: string | null, bus: Bus, readonly store: BoundedStore) {
+    bus.answer("table-file", (event) => this.#follow(event as FileEvent));
+  }
+
+  open(fileName: string, mayWait: boolean = true): OpenTableFile {
+    const descriptors = this.#descriptors;
+    const descriptor = descriptors.get(fileName) ?? this.#openNamed(fileName);
+    descriptors.delete(fileName);
+    descriptors.set(fileName, descriptor);
+    return new FileUse(descriptor, mayWait);
+  }
+
+  async write(fileName: string, offset: number, bytes: Uint8Array): Promise<void> {
+    const isShort = bytes.length <= SPARE_BUFFER_BYTES;
+    const buffer = isShort
+      ? this.#spareBuffers.pop() ?? new Uint8Array(SPARE_BUFFER_BYTES)
+      : new Uint8Array(bytes.length);
+    buffer.set(bytes);
+    try {
+      if (this.#isShortOfSpace()) {
+        throw new Error("the disk has filled, and the WAL needs the rest");
+      }
+      using own = this.path === null
+        ? null
+        : new RangeWriter(`${this.path}/${partialNameOf(fileName)}`);
+      const writer = own ?? this.#writers.get(fileName);
+      if (writer === undefined) throw new Error("it was deleted");
+      await awaitInRuntime(writer.write(buffer.subarray(0, bytes.length), offset));
+    } catch (error) {
+      throw new TableError(`the version's file cannot be written: ${(error as Error).message}`);
+    } finally {
+      if (isShort && this.#spareBuffers.length < SPARE_BUFFERS_MAX) this.#spareBuffers.push(buffer);
+    }
+  }
+
+  onDeleted(listener: (fileName: string) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  #isShortOfSpace(): boolean {
+    const { path, store } = this;
+    return path !== null && bytesForOtherFiles(diskSpaceOf(path), store.uncompressedBytes()) < 0;
+  }
+
+  #openNamed(fileName: string): Descriptor {
+    if (this.path === null) throw unreadableFile(fileName, "it does not exist");
+    if (this.#descriptors.size >= TABLE_FILES_OPEN_MAX) {
+      this.#close(this.#descriptors.keys().next().value!);
+    }
+    try {
+      return new Descriptor(fileName, `${this.path}/${fileName}`, true);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw unreadableFile(fileName, code === "ENOENT" ? "it does not exist" : message);
+    }
+  }
+
+  #close(fileName: string): void {
+    this.#descriptors.get(fileName)?.release();
+    this.#descriptors.delete(fileName);
+  }
+
+  /** Returns null, or the reason for which a new file cannot be opened. */
+  #follow({ kind, fileName, path }: FileEvent): string | null {
+    if (kind === "created") {
+      try {
+        this.#descriptors.set(fileName, new Descriptor(fileName, path!, false));
+        this.#writers.set(fileName, new RangeWriter(path!));
+        return null;
+      } catch (error) {
+        return (error as Error).message;
+      }
+    }
+    this.#writers.get(fileName)?.[Symbol.dispose]();
+    this.#writers.delete(fileName);
+    if (kind === "finished") return null;
+    this.#close(fileName);
+    if (this.#writers.size === 0) this.#spareBuffers.length = 0;
+    for (const listener of this.#listeners) listener(fileName);
+    return null;
+  }
+}

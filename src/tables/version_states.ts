@@ -1,0 +1,43 @@
+// How a load and a switch change the states of a table's versions, and which versions stay.
+import type { Manifest, Version, VersionState } from "./manifest.ts";
+
+/** Serves a kept version. Those that were served after it count as rolled back. */
+export function switchedTo(manifest: Manifest, served: number): Manifest {
+  const stateOf = ({ number, state }: Version): VersionState => {
+    if (number === served) return "served";
+    if (state === "staged" || state === "rolled back") return state;
+    return number < served ? "previous" : "rolled back";
+  };
+  const versions = manifest.versions.map((version) => ({ ...version, state: stateOf(version) }));
+  return { ...manifest, served, versions };
+}
+
+/** Adds the newest version as the staged one, which it replaces. */
+export function withStaged(manifest: Manifest, version: Omit<Version, "state">): Manifest {
+  const others = manifest.versions.filter(({ state }) => state !== "staged");
+  const versions: Version[] = [...others, { ...version, state: "staged" }];
+  return { ...manifest, lastNumber: version.number, versions };
+}
+
+/** Keeps `count` versions in addition to a staged one. Rolled-back ones go first, and then the oldest. */
+export function trimmed(manifest: Manifest, count: number): Manifest {
+  const { versions } = manifest;
+  const excess = versions.filter(({ state }) => state !== "staged").length - count;
+  const spare = [...inState(manifest, "rolled back"), ...inState(manifest, "previous")];
+  return without(manifest, spare.slice(0, Math.max(0, excess)));
+}
+
+export function without(manifest: Manifest, dropped: readonly Version[]): Manifest {
+  const isKept = ({ id }: Version): boolean => !dropped.some((it) => it.id === id);
+  return { ...manifest, versions: manifest.versions.filter(isKept) };
+}
+
+/** Returns the versions that are older than the one that a rollback would serve, oldest first. */
+export function olderThanRollback(manifest: Manifest): Version[] {
+  const rollback = inState(manifest, "previous").at(-1)?.number ?? 0;
+  return manifest.versions.filter(({ number }) => number < rollback);
+}
+
+function inState({ versions }: Manifest, wanted: VersionState): Version[] {
+  return versions.filter(({ state }) => state === wanted);
+}
