@@ -1,4 +1,5 @@
 // Caches the results of pure functions, in bounded memory.
+import { BoundedMap } from "./bounded_map.ts";
 
 const RESULTS_MAX = 256, TEXT_LENGTH_MAX = 256;
 
@@ -7,11 +8,10 @@ export function memoized<Result>(
   compute: (text: string) => Result,
   lengthMax: number = TEXT_LENGTH_MAX,
 ): (text: string) => Result {
-  const results = new Map<string, Result>();
+  const results = new BoundedMap<string, Result>(RESULTS_MAX);
   return (text) => {
     let result = results.get(text);
     if (result !== undefined) return result;
-    if (results.size >= RESULTS_MAX) results.clear();
     result = compute(text);
     if (text.length <= lengthMax) results.set(text, result);
     return result;

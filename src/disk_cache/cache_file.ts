@@ -190,14 +190,16 @@ export class OpenCacheFile implements RingFile {
   readonly #idleDescriptors: number[];
   /** The reader for Linux AIO, or null if all reads go through the runtime's thread pool. */
   readonly #nativeReads: FileReads | null = null;
+  readonly #nativeFd: number;
 
   /** At most `count` reads may be in flight. With a `loop`, they use AIO if the system allows it. */
   constructor({ path, isDirect }: CacheFile, count: number, loop: EventLoop | null = null) {
     const flags = fs.constants.O_RDWR | (isDirect ? fs.constants.O_DIRECT : 0);
     this.#idleDescriptors = Array.from({ length: count }, () => fs.openSync(path, flags));
+    this.#nativeFd = this.#idleDescriptors[0];
     try {
       if (isDirect && loop !== null) {
-        this.#nativeReads = new FileReads(loop, this.#idleDescriptors[0], count);
+        this.#nativeReads = new FileReads(loop, count);
       }
     } catch {
       // AIO is forbidden, or `fs.aio-max-nr` is reached.
@@ -209,7 +211,7 @@ export class OpenCacheFile implements RingFile {
    * where it may block and where errors have a message.
    */
   read(into: Uint8Array, offset: number): Promise<number> {
-    return this.#nativeReads?.read(into, offset)
+    return this.#nativeReads?.read(this.#nativeFd, into, offset)
       .then((result) => result >= 0 ? result : this.#readInPool(into, offset)) ??
       this.#readInPool(into, offset);
   }

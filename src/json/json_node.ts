@@ -1,5 +1,6 @@
 // A value inside a JSON text, found by skipping over bytes. No tree is built, so reading one field
 // of a large document allocates almost nothing. The text must be valid JSON.
+import { BoundedMap } from "../bytes/bounded_map.ts";
 import { skipBlanks, skipString, skipValue } from "../bytes/json_skipping.ts";
 
 export type JsonType = "object" | "array" | "string" | "integer" | "number" | "boolean" | "null";
@@ -190,14 +191,13 @@ export class JsonNode {
 
 const QUOTED_NAMES_MAX = 1000;
 const CACHED_NAME_LENGTH_MAX = 200;
-const quotedNames = new Map<string, Uint8Array>();
+const quotedNames = new BoundedMap<string, Uint8Array>(QUOTED_NAMES_MAX);
 
 /** A member name as JSON text. */
 export function quotedName(name: string): Uint8Array {
   let quoted = quotedNames.get(name);
   if (quoted !== undefined) return quoted;
   quoted = encoder.encode(JSON.stringify(name));
-  if (quotedNames.size === QUOTED_NAMES_MAX) quotedNames.clear();
   if (name.length <= CACHED_NAME_LENGTH_MAX) quotedNames.set(name, quoted);
   return quoted;
 }

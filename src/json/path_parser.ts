@@ -7,6 +7,7 @@ import {
   type JSONPathQuery,
   TokenKind,
 } from "json-p3";
+import { BoundedMap } from "../bytes/bounded_map.ts";
 import { JSON_PATH_LENGTH_MAX, JSON_PATH_NESTING_MAX, JSON_PATHS_LENGTH_MAX } from "../limits.ts";
 import { JsonError, type JsonNode } from "./json_node.ts";
 import type { Expression, JsonPath, Selector } from "./json_path.ts";
@@ -24,7 +25,7 @@ const NAME_IN_FILTER = /[^.[\]*\s()=!<>&|,]+/y;
 const OPERAND = `(?:${STRING.source}|[@$](?:\\[(?:${STRING.source}|[^\\]"'])*\\])*)`;
 const PATTERN_TEST = new RegExp(`(${OPERAND})(?:\\s*=~\\s*(${OPERAND}))?`, "gs");
 const environment = new JSONPathEnvironment();
-const paths = new Map<string, ParsedPath>();
+const paths = new BoundedMap<string, ParsedPath>(CACHED_MAX);
 
 export class ParsedPath {
   /**
@@ -74,7 +75,6 @@ export function parsePath(source: string): ParsedPath {
       source,
       convertQuery(environment.compile(toStandardJsonPath(source))),
     );
-    if (paths.size === CACHED_MAX) paths.clear();
     if (source.length <= CACHED_LENGTH_MAX) paths.set(source, path);
     return path;
   } catch (error) {

@@ -1,4 +1,5 @@
 // Writes NATS errors to the server log. Retries repeat an error, so repetitions are only counted.
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 
 const REPEAT_MS = 10_000;
 /** Limits the distinct messages remembered, since they can contain addresses and sequences. */
@@ -7,7 +8,7 @@ const MESSAGES_MAX = 100;
 export class NatsErrorLog {
   readonly #warn: (text: string) => void;
   readonly #nowMs: () => number;
-  readonly #seen = new Map<string, { loggedAtMs: number; repeats: number }>();
+  readonly #seen = new BoundedMap<string, { loggedAtMs: number; repeats: number }>(MESSAGES_MAX);
 
   constructor(warn: (text: string) => void, nowMs = () => performance.now()) {
     this.#warn = warn;
@@ -21,7 +22,6 @@ export class NatsErrorLog {
       seen.repeats++;
       return;
     }
-    if (this.#seen.size >= MESSAGES_MAX) this.#seen.clear();
     this.#seen.set(text, { loggedAtMs: this.#nowMs(), repeats: 0 });
     this.#warn(seen?.repeats ? `${text} (and ${seen.repeats} times since the last report)` : text);
   }

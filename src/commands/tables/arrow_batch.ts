@@ -17,11 +17,14 @@ const VARIABLE_LIST_FACTOR = 2.125;
 const NO_BYTES = WordBuffer.of(0);
 const list = new ListValue();
 
+/** A batch's offsets are signed 32-bit integers. */
+export const BATCH_BYTES_MAX: number = 2 ** 31 - 2 ** 20;
+
 export class ArrowBatch {
   readonly #template: BatchTemplate;
   /** The bounds on a batch's bytes: in all, for each row, and for each byte of the heap. */
   readonly #fixedBytes: number;
-  readonly #rowBytes: number = 2;
+  readonly rowBytes: number = 2;
   readonly #valueFactor: number = 1;
   /** The columns whose lists take room even if they are null, and that room. */
   readonly #fixedLists: [SelectedColumn, number][] = [];
@@ -38,7 +41,7 @@ export class ArrowBatch {
     this.#fixedBytes = template.words.byteLength + (columns.length + 1) * COLUMN_SLACK_BYTES;
     for (const selected of columns) {
       const { type, length = 0 } = selected.column;
-      this.#rowBytes += 1 / 8 + slotBytesOf(type);
+      this.rowBytes += 1 / 8 + slotBytesOf(type);
       if (type.element === undefined) continue;
       const factor = widthOf(type.element) === VARIABLE ? VARIABLE_LIST_FACTOR : FIXED_LIST_FACTOR;
       this.#valueFactor = Math.max(this.#valueFactor, factor);
@@ -49,7 +52,7 @@ export class ArrowBatch {
 
   /** Returns an upper bound on the batch's length. */
   bytesMax(rows: GatheredRows): number {
-    let bytes = this.#fixedBytes + rows.count * this.#rowBytes +
+    let bytes = this.#fixedBytes + rows.count * this.rowBytes +
       rows.valueBytes * this.#valueFactor;
     for (const [selected, listBytes] of this.#fixedLists) {
       for (let row = 0; row < rows.count; row++) if (rows.isNull(row, selected)) bytes += listBytes;
@@ -57,23 +60,22 @@ export class ArrowBatch {
     return Math.ceil(bytes);
   }
 
-  /** Writes the batch at `at`, into bytes that are zero, and returns its end. */
-  write(rows: GatheredRows, out: WordBuffer, at: number): number {
+  /** Writes the batch into bytes that are zero, and returns its length. */
+  write(rows: GatheredRows, out: WordBuffer): number {
     const { words, bodyBytesAt, rowCountAt, nodesAt, buffersAt } = this.#template;
     const { count } = rows;
-    const header = at / 4;
     this.#out = out;
-    this.#body = at + words.byteLength;
+    this.#body = words.byteLength;
     this.#end = this.#body;
-    this.#node = header + nodesAt;
-    this.#buffer = header + buffersAt;
-    out.i32.set(words, header);
+    this.#node = nodesAt;
+    this.#buffer = buffersAt;
+    out.i32.set(words);
     for (const selected of rows.selection.columns) this.#addColumn(rows, selected);
     this.#addNode(count, 0);
     this.#addBuffer(0);
     out.u8.set(rows.statuses.subarray(0, count), this.#addBuffer(count));
-    out.i32[header + rowCountAt] = count;
-    out.i32[header + bodyBytesAt] = this.#end - this.#body;
+    out.i32[rowCountAt] = count;
+    out.i32[bodyBytesAt] = this.#end - this.#body;
     this.#out = NO_BYTES;
     return this.#end;
   }

@@ -60,6 +60,7 @@ export class MapOutput extends ReservedReply implements TableOutput {
         neededBytes,
         this.#doneCount + count,
         this.#rowCount,
+        this.#rowBytes,
         bytesMax,
       );
     }

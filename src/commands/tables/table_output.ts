@@ -27,18 +27,25 @@ export interface TableOutput {
 
 /** A reservation exceeds the size that the rows so far suggest by this factor. */
 const ESTIMATE_FACTOR = 1.05;
+/** The first rows may be the only long ones, so they justify at most this multiple of their size. */
+const GROWTH_FACTOR_MAX = 2;
 
 /**
  * Returns the memory to reserve for a reply that needs `neededBytes` for its first `doneCount` rows.
- * An estimate never exceeds `bytesMax`.
+ * `fixedRowBytes` is what a row takes without its values of varying length. An estimate never exceeds
+ * `bytesMax`.
  */
 export function expectedBytes(
   neededBytes: number,
   doneCount: number,
   rowCount: number,
+  fixedRowBytes: number,
   bytesMax: number,
 ): number {
   if (doneCount === rowCount) return neededBytes;
-  const estimate = Math.ceil(neededBytes / doneCount * rowCount * ESTIMATE_FACTOR);
-  return Math.max(neededBytes, Math.min(estimate, bytesMax));
+  const estimate = ESTIMATE_FACTOR * Math.min(
+    neededBytes / doneCount * rowCount,
+    GROWTH_FACTOR_MAX * neededBytes + (rowCount - doneCount) * fixedRowBytes,
+  );
+  return Math.max(neededBytes, Math.min(Math.ceil(estimate), bytesMax));
 }

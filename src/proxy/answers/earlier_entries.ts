@@ -1,5 +1,6 @@
 // What the entries of earlier releases do not record, and so has to be read from their bodies: the
 // output's share of the tokens up to 0.4.0, and whether they meet their request's terms up to 0.11.0.
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { termsOf } from "../apis/answer_terms.ts";
 import { headerValue } from "../messages/proxy_headers.ts";
 import { AnswerCheck, type Doubt } from "../policy/answer_check.ts";
@@ -14,7 +15,7 @@ type Findings = Pick<AnswerCheck, "outputTokens" | "doubt">;
 const BREACHES: readonly (Doubt | null)[] = ["cut", "no-call", "no-field"];
 /** The number of earlier entries whose findings a thread remembers, to parse each only once. */
 const REMEMBERED_MAX: number = 4096;
-const remembered: Map<string, Findings> = new Map();
+const remembered = new BoundedMap<string, Findings>(REMEMBERED_MAX);
 
 export function costOf(request: Request, key: string, entry: Answer): Cost {
   const { description } = entry;
@@ -37,7 +38,6 @@ export function defeatsRetries(
 }
 
 function findingsOf(request: Request, key: string, { description, body }: Answer): Findings {
-  if (remembered.size >= REMEMBERED_MAX) remembered.clear();
   return remembered.getOrInsertComputed(`${key} ${description.storedAtMs}`, () => {
     const { api } = request;
     const type: string = headerValue(description.headers, "content-type") ?? "";

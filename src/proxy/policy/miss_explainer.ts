@@ -7,6 +7,7 @@
 //
 //   slot   tag · number of parts · (checksum of the name, checksum of the value) per part
 import { crc32 } from "node:zlib";
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { memoized } from "../../bytes/memoized.ts";
 import { ignoredFields } from "../../config/proxy_settings.ts";
 import { editedParts, isRemoved } from "../keys/body_edits.ts";
@@ -56,7 +57,7 @@ const labelChecksum = memoized(checksumOf);
 export class MissExplainer {
   readonly #words: Uint32Array;
   /** The labels that this worker has seen, by checksum. They name the parts that a request lacks. */
-  readonly #labels = new Map<number, string>();
+  readonly #labels = new BoundedMap<number, string>(LABELS_MAX);
 
   /** `keptNames` is the value of `--proxy-keep-in-key`. */
   constructor(memory: SharedArrayBuffer, readonly keptNames: readonly string[]) {
@@ -71,7 +72,6 @@ export class MissExplainer {
     const { prompt, parts } = partsOf(request, headers);
     const values = new Map<number, number>();
     let owned = mixed(prompt, 1);
-    if (this.#labels.size > LABELS_MAX) this.#labels.clear();
     for (const { 0: label, 1: value } of parts) {
       const name = labelChecksum(label);
       this.#labels.set(name, label);

@@ -1,5 +1,6 @@
 // Reads and writes the records of check_record.ts, and keeps a worker's copy of each, so that a hit
 // under a warranty needs no further read.
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { HEAP } from "../store/cache_entry.ts";
 import type { EntryStore, ReadResult } from "../store/entry_store.ts";
 import {
@@ -24,7 +25,7 @@ interface Copy {
 
 export class CheckRecords {
   readonly #store: EntryStore;
-  readonly #copies = new Map<string, Copy>();
+  readonly #copies = new BoundedMap<string, Copy>(COPIES_MAX);
 
   constructor(store: EntryStore) {
     this.#store = store;
@@ -55,7 +56,7 @@ export class CheckRecords {
     if (latest !== undefined && latest !== before && latest.version !== version) {
       return latest.record;
     }
-    this.#keep(key, { record, version });
+    this.#copies.set(key, { record, version });
     return record;
   }
 
@@ -80,7 +81,7 @@ export class CheckRecords {
     change: (stored: CheckRecord | null) => Changed,
   ): Promise<Changed | null> {
     const store = this.#store;
-    this.#keep(key, { record: own, version: null });
+    this.#copies.set(key, { record: own, version: null });
     for (let i = 0; i < WRITE_ATTEMPTS_MAX; i++) {
       const [lease] = await store.claim([key], "shared");
       if (typeof lease !== "object") break;
@@ -88,7 +89,7 @@ export class CheckRecords {
       const encode = (): Uint8Array<ArrayBuffer> => encodeRecord(record, HEAP);
       if (await store.write([lease], { ttlMs, encode }) === 0) continue;
       scope.noteWrite();
-      this.#keep(key, { record, version: scope.recordVersion });
+      this.#copies.set(key, { record, version: scope.recordVersion });
       return record;
     }
     return null;
@@ -97,10 +98,5 @@ export class CheckRecords {
   async #read(key: string, bytesMax: number, allowsReplica: boolean): Promise<ReadResult> {
     const options = { memory: HEAP, bytesMax, isLookup: false, allowsReplica };
     return (await this.#store.read([key], options))[0];
-  }
-
-  #keep(key: string, copy: Copy): void {
-    if (this.#copies.size >= COPIES_MAX) this.#copies.clear();
-    this.#copies.set(key, copy);
   }
 }

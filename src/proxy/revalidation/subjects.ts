@@ -1,4 +1,5 @@
 // Decides which of a request's entries are old, and finds the checks of their subject.
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { remembered } from "../../bytes/memoized.ts";
 import { embeds } from "../apis/api.ts";
 import { spanAt } from "../apis/request_kind.ts";
@@ -12,7 +13,7 @@ import { ScopeState } from "./scope_state.ts";
 import { VectorChecks } from "./vector_checks.ts";
 
 const REMEMBERED_MAX = 256;
-const parametersByHash = new Map<string, string>();
+const parametersByHash = new BoundedMap<string, string>(REMEMBERED_MAX);
 const scopeKeyOf = remembered((model: string, id: string): string => prefixOf(model) + id);
 
 /**
@@ -56,7 +57,6 @@ export function parametersOf(
   const none = { start: 0, end: 0 };
   const inputs = spanAt(request, api.list?.inputs ?? api.requires ?? "content") ?? none;
   const parameters = keys.ofInputs(request, inputs, "checks")(none);
-  if (parametersByHash.size >= REMEMBERED_MAX) parametersByHash.clear();
   if (restHash !== null) parametersByHash.set(restHash, parameters);
   return parameters;
 }

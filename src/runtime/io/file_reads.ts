@@ -1,4 +1,4 @@
-// Asynchronous reads of a file that is open for direct I/O, through Linux AIO.
+// Asynchronous reads of files that are open for direct I/O, through Linux AIO.
 //
 // The runtime hands each read to a thread of its pool, which costs two context switches. Here the
 // reads of a round take one system call, and an eventfd reports their completion to the native
@@ -37,7 +37,7 @@ export class FileReads {
   readonly #queuedSlots: number[] = [];
 
   /** At most `countMax` reads may be in flight. Throws if the kernel lacks or forbids AIO. */
-  constructor(loop: EventLoop, readonly fd: number, readonly countMax: number) {
+  constructor(loop: EventLoop, readonly countMax: number) {
     const libc = this.#libc = loop.libc, context = new BigInt64Array(1);
     checked("io_setup", libc.io_setup(AIO_CALLS.setup, countMax, context));
     this.#context = context[0];
@@ -50,11 +50,11 @@ export class FileReads {
   }
 
   /** Resolves to the number of bytes read, or to a negated error number. */
-  read(into: Uint8Array, offset: number): Promise<number> {
+  read(fd: number, into: Uint8Array, offset: number): Promise<number> {
     const slot = this.#freeSlots.pop()!, requests = this.#requests, at = slot * IOCB.words;
     requests[at + IOCB.userData] = slot;
     requests[at + IOCB.readFlags] = RWF_NOWAIT;
-    requests[at + IOCB.fd] = this.fd;
+    requests[at + IOCB.fd] = fd;
     storeLong(requests, at + IOCB.buffer, addressOf(into));
     requests[at + IOCB.length] = into.length;
     storeLong(requests, at + IOCB.offset, offset);

@@ -1,4 +1,5 @@
 // A reusable reader for hash and JSON documents in the store. The document's shard must be locked.
+import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { paddedCopy } from "../../bytes/padded_copy.ts";
 import { copyPiece } from "../../bytes/piecewise_bytes.ts";
@@ -22,7 +23,7 @@ const NAMES_MAX = 1000;
 const REUSED_BYTES_MAX = 4 * 2 ** 20;
 const encoder = new TextEncoder();
 const nameReader = new NameReader();
-const paddedNames = new Map<string, DataView>();
+const paddedNames = new BoundedMap<string, DataView>(NAMES_MAX);
 
 export class DocumentSource {
   isJson = false;
@@ -140,7 +141,6 @@ function paddedName(name: string): DataView {
   let view = paddedNames.get(name);
   if (view === undefined) {
     // The cache is bounded, because queries may name any field.
-    if (paddedNames.size === NAMES_MAX) paddedNames.clear();
     paddedNames.set(name, view = paddedCopy(encoder.encode(name)));
   }
   return view;

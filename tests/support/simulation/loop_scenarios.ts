@@ -340,19 +340,19 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_DIRECT);
     fs.fsyncSync(fd);
     Deno.removeSync(path);
-    const reads = new FileReads(loop, fd, count), bytes = alignedBytes(count * sector);
+    const reads = new FileReads(loop, count), bytes = alignedBytes(count * sector);
     const slot = (i: number) => bytes.subarray(i * sector, (i + 1) * sector);
     for (const shift of [0, 5]) {
       const sources = Array.from({ length: count }, (_, i) => (i + shift) % count);
-      const results = await Promise.all(sources.map((at, i) => reads.read(slot(i), at * sector)));
+      const results = await Promise.all(sources.map((at, i) => reads.read(fd, slot(i), at * sector)));
       // A file system may refuse reads that must not block.
       if (results.every((result) => result === -EOPNOTSUPP || result === -EAGAIN)) return;
       assert.deepEqual(results, sources.map(() => sector));
       assert.deepEqual(sources.map((_, i) => slot(i).at(-1)), sources);
     }
-    assert.equal(await reads.read(slot(0), count * sector), 0);
+    assert.equal(await reads.read(fd, slot(0), count * sector), 0);
     fs.closeSync(fd);
-    assert.ok(await reads.read(slot(0), 0) < 0);
+    assert.ok(await reads.read(fd, slot(0), 0) < 0);
   },
 
   async "an idle loop does not poll"(loop) {
