@@ -259,7 +259,8 @@ export class ChangeRunner {
   #evict(command: Command, tries: number): boolean {
     const c = this.#context, reservation = this.#reservation;
     if (!c.isLocked || (c.isInTransaction && (tries > 0 || c.retry.bytes > 0))) {
-      return tries < RECLAIM_TRIES_MAX && reservation.reclaim(command, tries);
+      if (tries < RECLAIM_TRIES_MAX) return reservation.reclaim(command, tries);
+      return reservation.evictor.releaseResident(c.retry.bytes);
     }
     if (tries === EVICTION_TRIES_MAX) return false;
     if (c.isInTransaction) {

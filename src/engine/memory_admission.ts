@@ -48,6 +48,7 @@ export class MemoryAdmission {
   checkCommand(): string | null {
     if (!this.#account.isOverdrawn || this.#reservation.evictor.hasVictims) return null;
     this.#context.staging.reclaim(this.#context.nowMs, 0);
+    this.#account.releaseResidentUntil(() => !this.#account.isOverdrawn);
     return this.#account.isOverdrawn ? this.#reservation.reject() : null;
   }
 
@@ -132,6 +133,8 @@ export class MemoryAdmission {
     const keepsWrites = this.#context.services.settings.evictionPolicy === NO_EVICTION;
     if (evictor.canFree(keepsWrites ? bytes : Math.min(bytes, account.limitBytes))) return true;
     evictor.reclaimPending(bytes);
+    if (!account.hasHeadroom(bytes - account.residentBytes)) return false;
+    account.releaseResidentUntil(() => account.hasHeadroom(bytes));
     return account.hasHeadroom(bytes);
   }
 

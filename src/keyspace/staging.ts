@@ -104,7 +104,9 @@ export class Staging {
    * be evicted for the first blocks in vain.
    */
   canFit(bytes: number): boolean {
-    return bytes === 0 || this.evictor === null || this.evictor.canFree(bytes);
+    const { evictor } = this;
+    return bytes === 0 || evictor === null || evictor.canFree(bytes) ||
+      evictor.releaseResident(bytes);
   }
 
   /**
@@ -245,7 +247,7 @@ export class Staging {
    *
    * Keys are evicted only if that can make `neededBytes` fit; see `Evictor.canFree()`. Otherwise
    * this frees deleted values, deletes expired keys and compacts. After a failure, the last two are
-   * not repeated for a while.
+   * not repeated for a while. Resident versions of tables go last.
    */
   reclaim(
     nowMs: number,
@@ -253,6 +255,17 @@ export class Staging {
     isReserved = false,
     neededBytes = bytes,
     keepsSpared = false,
+  ): boolean {
+    return this.#reclaimFromKeys(nowMs, bytes, isReserved, neededBytes, keepsSpared) ||
+      this.evictor?.releaseResident(neededBytes) === true;
+  }
+
+  #reclaimFromKeys(
+    nowMs: number,
+    bytes: number,
+    isReserved: boolean,
+    neededBytes: number,
+    keepsSpared: boolean,
   ): boolean {
     const { evictor } = this;
     if (evictor?.canFree(neededBytes, keepsSpared)) {

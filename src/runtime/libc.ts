@@ -34,6 +34,8 @@ export const SYMBOLS = {
   inet_ntop: { parameters: [INT, BUFFER, BUFFER, SIZE], result: "void" },
   madvise: { parameters: [BUFFER, SIZE, INT], result: INT },
   poll: { parameters: [BUFFER, SIZE, INT], result: INT },
+  posix_fadvise: { parameters: [INT, LONG, LONG, INT], result: INT },
+  preadv2: { parameters: [INT, BUFFER, INT, LONG, INT], result: INT },
   read: { parameters: [INT, BUFFER, SIZE], result: INT },
   recv: { parameters: [INT, BUFFER, SIZE, INT], result: INT },
   recvmsg: { parameters: [INT, BUFFER, INT], result: INT },

@@ -348,6 +348,10 @@ export const ACCOUNT_PLANNED = 3;
 export const ACCOUNT_CAPACITY = 4;
 /** The memory in use after loading, or 0 once eviction has begun. */
 export const ACCOUNT_LOADED = 5;
+/** The part of ACCOUNT_USED that resident versions of tables take. It gives way to writes. */
+export const ACCOUNT_RESIDENT = 6;
+/** The part that the indexes of tables' files take, and those files in a tmpfs. */
+export const ACCOUNT_TABLE_FILES = 7;
 /** The memory that only the WAL holds. It does not count as used, and starts a new cache line. */
 export const ACCOUNT_WAL = 16;
 /** The limit on ACCOUNT_WAL, at which writers wait. */

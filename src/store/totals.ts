@@ -23,6 +23,8 @@ export interface StoreTotals {
   usedBytes: number;
   limitBytes: number;
   indexBytes: number;
+  /** The part of `usedBytes` that resident versions of tables take. */
+  residentBytes: number;
   pageBytes: number;
   freePageBytes: number;
   /**
@@ -105,6 +107,7 @@ export function totals(
   const sums: StoreTotals = {
     usedBytes: account.usedBytes,
     limitBytes: account.limitBytes,
+    residentBytes: account.residentBytes,
     freePageBytes: residentPages * L.PAGE_BYTES,
     logWaitingBytes: account.logBytes,
     logWaitingBytesMax: account.logBytesMax,

@@ -113,8 +113,11 @@ function set(c: CommandContext): void {
   // The store gets its copy of the limit only now, because evictions could not be rolled back. A
   // replica must hold all of its primary's data, so it applies the limit when it is promoted.
   if (setsMaxmemory && (cluster === null || cluster.role === NODE_PRIMARY)) {
-    if (settings.maxmemoryBytes < c.store.account.limitBytes) c.store.account.isAsLoaded = false;
-    c.store.account.limitBytes = settings.maxmemoryBytes;
+    const { account } = c.store;
+    if (settings.maxmemoryBytes < account.limitBytes) account.isAsLoaded = false;
+    // Otherwise all keys would be evicted for tables that cannot stay.
+    account.releaseResidentUntil(() => account.residentBytes < settings.maxmemoryBytes);
+    account.limitBytes = settings.maxmemoryBytes;
   }
   if (setsEvents) c.services.messages.countInterest();
   c.runners.announceSettings();

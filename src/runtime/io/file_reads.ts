@@ -20,7 +20,7 @@ import type { EventLoop } from "./event_loop.ts";
  * Makes a read fail with EAGAIN instead of blocking the thread, for example on a lock that a slow
  * write holds.
  */
-const RWF_NOWAIT = 8;
+export const RWF_NOWAIT = 8;
 
 export class FileReads {
   readonly #libc: Libc;

@@ -107,17 +107,17 @@ export class EvictableEstimate {
   }
 
   /**
-   * Returns the used memory that the policy cannot free. `isDue` asks for a new sample. It yields
-   * between short steps.
+   * Returns the used memory that the policy cannot free, without that of resident tables, which gives
+   * way. `isDue` asks for a new sample. It yields between short steps.
    */
   *unevictableBytes(policy: number, isDue: boolean, totals: StoreTotals): Generator<void, number> {
     const shards = this.#shards;
-    if (!shards.some((shard) => mayHaveExemptKeys(shard, policy))) return 0;
-    const { usedBytes, pageBytes, indexBytes, limitBytes } = totals;
-    const { rules } = shards[0];
+    const { account, rules } = shards[0];
+    if (!shards.some((shard) => mayHaveExemptKeys(shard, policy))) return account.tableFileBytes;
+    const { usedBytes, pageBytes, indexBytes, residentBytes, limitBytes } = totals;
     const isEvictable: DocumentTest = (key, hasTtl) =>
       mayEvict(policy, evictionClassOf(rules, key, 0, key.length), hasTtl);
-    const otherBytes = usedBytes - pageBytes - indexBytes;
+    const otherBytes = usedBytes - pageBytes - indexBytes - residentBytes;
     let bytes = otherBytes - this.#indexes.bytesOfDocuments(isEvictable);
     for (const sample of this.#samples) {
       bytes += yield* sample.exemptBytes(policy, isDue, limitBytes / shards.length * DRIFT_MAX);

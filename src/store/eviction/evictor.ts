@@ -122,9 +122,29 @@ export class Evictor {
   canFree(bytes: number, keepsSpared = false): boolean {
     const kept = keepsSpared ? this.#victims.spared : NONE_SPARED;
     const { policy } = this.#choice;
+    const { account } = this.#store;
+    if (bytes > account.ceilingBytes - account.residentBytes) return false;
     if (this.evictable.covers(bytes, policy, kept)) return true;
-    if (bytes > this.#store.account.ceilingBytes) return false;
     return this.reclaimPending(bytes) || this.evictable.covers(bytes, policy, kept);
+  }
+
+  /**
+   * Frees resident versions of tables for a write of `bytes` that would otherwise be rejected. Returns
+   * false if there are none, or if it would not fit without them either.
+   */
+  releaseResident(bytes: number): boolean {
+    const { account } = this.#store;
+    const { residentBytes } = account;
+    if (residentBytes === 0 || bytes > account.ceilingBytes) return false;
+    // The write waits for memory that is about to be freed.
+    if (this.pending.isInterrupted) return false;
+    const units = Math.ceil(bytes / L.PAGE_BYTES) * L.PAGE_ACCOUNT_UNITS;
+    const couldFit = account.missingBytes(units) <= residentBytes + L.PAGE_BYTES ||
+      this.evictable.covers(bytes - residentBytes, this.#choice.policy, NONE_SPARED);
+    if (!couldFit || !account.releaseResident()) return false;
+    // `bytes` may be an underestimate, so the first version goes in any case.
+    account.releaseResidentUntil(() => account.hasRoom(units) || this.canFree(bytes));
+    return true;
   }
 
   /**

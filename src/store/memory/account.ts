@@ -22,7 +22,9 @@ import {
   ACCOUNT_LOADED,
   ACCOUNT_PLANNED,
   ACCOUNT_REPLACED,
+  ACCOUNT_RESIDENT,
   ACCOUNT_RING,
+  ACCOUNT_TABLE_FILES,
   ACCOUNT_UNIT_BYTES,
   ACCOUNT_UNKEYED_MAX,
   ACCOUNT_UNWRITTEN,
@@ -78,6 +80,8 @@ export class Account {
   ignoredClientUnits = 0;
   /** How far this thread may exceed the limit while it evicts for a write. See `backlogUnits`. */
   toleratedUnits = 0;
+  /** Frees one resident version of a table, or returns false. Only workers set it. */
+  releaseResident: () => boolean = () => false;
   readonly #words: Int32Array<SharedArrayBuffer>;
   /**
    * This thread's reservation, in units. It already counts as used, so no other thread can take it.
@@ -363,6 +367,35 @@ export class Account {
 
   get #ringBytes(): number {
     return Atomics.load(this.#words, ACCOUNT_RING) * ACCOUNT_UNIT_BYTES;
+  }
+
+  // ---- memory of tables ------------------------------------------------------------------------
+
+  /** Counts memory of resident versions as used, regardless of the limit. `units` may be negative. */
+  addResident(units: number): void {
+    Atomics.add(this.#words, ACCOUNT_RESIDENT, units);
+    this.force(units);
+  }
+
+  get residentBytes(): number {
+    return Atomics.load(this.#words, ACCOUNT_RESIDENT) * ACCOUNT_UNIT_BYTES;
+  }
+
+  /** Frees resident versions until `isEnough()`. Returns whether it has freed any. */
+  releaseResidentUntil(isEnough: () => boolean): boolean {
+    let hasReleased = false;
+    while (!isEnough() && this.releaseResident()) hasReleased = true;
+    return hasReleased;
+  }
+
+  /** Like `addResident()`, for memory of the tables' files that cannot give way. */
+  addTableFiles(units: number): void {
+    Atomics.add(this.#words, ACCOUNT_TABLE_FILES, units);
+    this.force(units);
+  }
+
+  get tableFileBytes(): number {
+    return Atomics.load(this.#words, ACCOUNT_TABLE_FILES) * ACCOUNT_UNIT_BYTES;
   }
 
   // ---- memory held for the WAL ------------------------------------------------------------------

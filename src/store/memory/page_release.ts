@@ -68,6 +68,13 @@ export class PageRelease {
     return CHECK_MS;
   }
 
+  /** Releases the spare pages without the usual delay, for memory that is taken outside the banks. */
+  *releaseSpare(): Generator<void> {
+    for (let bank = 0; bank < this.#banks.count; bank++) {
+      if (this.#sparePages(bank) > 0) yield* this.#releaseBank(bank);
+    }
+  }
+
   #check(): Generator<void> | null {
     const banks = this.#banks;
     let hasSpare = this.#hasIdleIndex();
@@ -85,9 +92,7 @@ export class PageRelease {
   }
 
   *#releaseAll(): Generator<void> {
-    for (let bank = 0; bank < this.#banks.count; bank++) {
-      if (this.#sparePages(bank) > 0) yield* this.#releaseBank(bank);
-    }
+    yield* this.releaseSpare();
     if (this.#hasIdleIndex()) {
       for (const shard of this.#shards) {
         yield* this.#releaseIndex(shard);

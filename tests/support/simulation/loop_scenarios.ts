@@ -344,7 +344,9 @@ export const SCENARIOS: Readonly<Record<string, (loop: EventLoop) => Promise<voi
     const slot = (i: number) => bytes.subarray(i * sector, (i + 1) * sector);
     for (const shift of [0, 5]) {
       const sources = Array.from({ length: count }, (_, i) => (i + shift) % count);
-      const results = await Promise.all(sources.map((at, i) => reads.read(fd, slot(i), at * sector)));
+      const results = await Promise.all(
+        sources.map((at, i) => reads.read(fd, slot(i), at * sector)),
+      );
       // A file system may refuse reads that must not block.
       if (results.every((result) => result === -EOPNOTSUPP || result === -EAGAIN)) return;
       assert.deepEqual(results, sources.map(() => sector));
