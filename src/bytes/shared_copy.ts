@@ -105,6 +105,12 @@ export function openSharedMemory(memory: SharedMemory): SharedArrayBuffer {
   return buffer;
 }
 
+/** Lets a memory that `openSharedMemory()` has opened be collected. */
+export function closeSharedMemory(memory: SharedMemory): void {
+  const index = copiesByMemory.findIndex((copies) => copies.memory === memory);
+  if (index >= 0) copiesByMemory.splice(index, 1);
+}
+
 /**
  * Instantiates a WebAssembly module from Base64. The module may import the shared `memory` and this
  * thread's local memory.

@@ -27,6 +27,8 @@ export interface WorkerThread {
 }
 
 export interface SupervisorOptions {
+  /** Called when shared memory has passed through this thread, whose garbage now keeps it alive. */
+  readonly onMemoryPassed?: () => void;
   readonly spawn: (name: string) => WorkerThread;
   readonly start: Omit<StartMessage, "type" | "workerIndex" | "inboxMemories">;
   readonly settings: Settings;
@@ -231,6 +233,9 @@ export class Supervisor {
         return this.#drain!.receive(workerIndex, message);
       case "graphs":
         return this.#options.updateGraphs?.(message.isSaveDue);
+      case "table-memory":
+        for (const worker of this.#workers) worker.postMessage(message);
+        return this.#options.onMemoryPassed?.();
       case "summary":
         this.#summary = message;
         return;

@@ -76,7 +76,13 @@ export interface ImportedMessage {
   readonly error: string | null;
 }
 
-export type MessageToWorker = StartMessage | DrainMessage | StopMessage | ImportMessage | BusAnswer;
+/** Changes of the tables' shared memory, which the main thread passes from one worker to all. */
+export interface TableMemoryMessage {
+  readonly type: "table-memory";
+  readonly changes: unknown;
+}
+
+export type MessageToWorker = StartMessage | TableMemoryMessage | DrainMessage | StopMessage | ImportMessage | BusAnswer;
 
 /** The worker accepts connections on every host. */
 export interface ListeningMessage {
@@ -129,5 +135,6 @@ export type MessageFromWorker =
   | DrainingMessage
   | { readonly type: "graphs"; readonly isSaveDue: boolean }
   | SummaryMessage
+  | TableMemoryMessage
   | StoppedMessage
   | BusAsk;

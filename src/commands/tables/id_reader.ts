@@ -8,7 +8,7 @@ import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import { type KeyWords, STEP_BYTES, STEP_ROWS_MAX } from "./key_words.ts";
-import type { OpenVersion } from "./table_store.ts";
+import type { ReadableVersion } from "./row_reading.ts";
 
 const NO_ZERO = -1;
 const SHOWN_ID_BYTES_MAX = 64;
@@ -26,14 +26,14 @@ export interface IdArguments {
 export class IdReader {
   readonly count: number;
   readonly #ids: IdArguments;
-  readonly #version: OpenVersion;
+  readonly #version: ReadableVersion;
   readonly #kinds: readonly KeyKind[];
   /** The number of the next ID, and under PACKED the offset of its value in each buffer. */
   #next: number = 0;
   readonly #offsets: number[];
 
   /** Throws if the arguments do not fit the key. A later error shows when its ID is read. */
-  constructor(ids: IdArguments, version: OpenVersion) {
+  constructor(ids: IdArguments, version: ReadableVersion) {
     const kinds = version.layout.keyKinds;
     const { args, first, packedCount } = ids;
     const wordCount = args.count - first;

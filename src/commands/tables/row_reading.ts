@@ -20,8 +20,7 @@ export interface RowReading {
 }
 
 /** What a read needs of a version, wherever its pages are. */
-export interface ReadableVersion {
-  readonly reading: RowReading;
+export interface ReadableVersion extends RowReading {
   /** That of its keys' hashes. */
   readonly seed: number;
   readonly directory: PageDirectory;

@@ -8,13 +8,13 @@ import type { CommandContext } from "../context/context.ts";
 import type { ReplyOwner } from "../context/reserved_reply.ts";
 import { ArgumentCopy } from "../rows/argument_copy.ts";
 import type { IdArguments } from "./id_reader.ts";
+import type { RowReading } from "./row_reading.ts";
 import { Selection } from "./selection.ts";
 import { TableAccess } from "./table_access.ts";
-import { nameAt, type OpenVersion } from "./table_store.ts";
+import { nameAt } from "./table_store.ts";
 
 const FORMATS = ["ARROW", "FP32", "FP64", "WITHVERSION"] as const;
-/** The selections that a worker remembers for each version, and the longest text of one. */
-const SELECTIONS_MAX = 32;
+/** The longest text of a selection's names. */
 const SELECTION_BYTES_MAX = 2 ** 20;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -93,7 +93,7 @@ function formatAt(c: CommandContext, at: number): TableCall["format"] {
 
 export function selectionOf(
   { args, firstName, nameCount, format }: TableCall,
-  { selections, schema, layout }: OpenVersion,
+  { selections, schema, layout }: RowReading,
 ): Selection {
   let text: string = format ?? "";
   if (nameCount > 0) {
@@ -113,7 +113,6 @@ export function selectionOf(
       (_, i) => decoder.decode(args.at(firstName + i)),
     );
     selection = new Selection(schema, layout, nameCount === 0 ? null : selected);
-    if (selections.size === SELECTIONS_MAX) selections.clear();
     selections.set(text, selection);
   }
   return selection;

@@ -25,8 +25,8 @@ const AVERAGED_RANGES = 128;
 /** After this many waits for a batch's last range, each remaining one is read in the pool. */
 const WAITS_MAX = 8;
 const EOPNOTSUPP = 95;
+const FADV_RANDOM = 1;
 const FADV_WILLNEED = 3;
-const FADV_DONTNEED = 4;
 /** A `struct iovec`. */
 const vector = new Uint32Array(new ArrayBuffer(16));
 
@@ -35,7 +35,7 @@ export interface RangeFile {
   readonly fd: number;
   /** Null if the file has no name. */
   readonly path: string | null;
-  read(into: Uint8Array, offset: number): Promise<void>;
+  readInPool(into: Uint8Array, offset: number): Promise<void>;
   readSync(into: Uint8Array, offset: number): void;
 }
 
@@ -91,10 +91,6 @@ export class RangeReads {
     this.#loop = loop;
   }
 
-  createRecord(): CacheRecord {
-    return new CacheRecord();
-  }
-
   /**
    * Reads the ranges. Returns null if they have arrived, and otherwise a promise that settles once no
    * read is in flight. Without `mayWait`, it blocks.
@@ -117,17 +113,14 @@ export class RangeReads {
     const missing = this.#readCached(file, record, batch, starts.map((_, i) => i));
     if (this.#libc !== null) record.noteCached(starts.length, missing.length);
     if (missing.length === 0) return null;
+    // Otherwise the kernel would also read ahead of a miss that follows a cached range.
+    this.#libc?.posix_fadvise(file.fd, 0n, 0n, FADV_RANDOM);
     for (const i of missing) {
       this.#libc?.posix_fadvise(file.fd, BigInt(batch.offsets[i]), BigInt(lengths[i]), FADV_WILLNEED);
     }
     if (mayWait) return this.#awaitMissing(file, record, batch, missing);
     for (const i of missing) file.readSync(rangeIn(batch, i), batch.offsets[i]);
     return null;
-  }
-
-  /** Removes a range of the file from the kernel's cache. */
-  dropCached({ fd }: RangeFile, offset: number, bytes: number): void {
-    this.#libc?.posix_fadvise(fd, BigInt(offset), BigInt(bytes), FADV_DONTNEED);
   }
 
   /** Returns the ranges that could not be read from the kernel's cache. */
@@ -217,7 +210,7 @@ async function readInPool(
   batch: RangeBatch,
   indexes: readonly number[],
 ): Promise<void> {
-  const reads = indexes.map((i) => file.read(rangeIn(batch, i), batch.offsets[i]));
+  const reads = indexes.map((i) => file.readInPool(rangeIn(batch, i), batch.offsets[i]));
   for (const result of await Promise.allSettled(reads)) {
     if (result.status === "rejected") throw result.reason;
   }

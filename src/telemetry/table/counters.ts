@@ -168,6 +168,7 @@ export const LABELLED_ROWS = {
     counters: {
       hits: { help: "IDs that TABLE.GET found, in all databases. Beyond 256 tables, the label is OTHER.", prometheus: "mayfly_table_hits_total" },
       misses: { help: "IDs that TABLE.GET did not find.", prometheus: "mayfly_table_misses_total" },
+      diskReads: { help: "Pages that were read from the files of versions that are not resident, including those in the kernel's cache.", prometheus: "mayfly_table_disk_reads_total" },
     },
   },
 } as const satisfies Record<string, LabelledRows>;
