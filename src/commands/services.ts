@@ -15,6 +15,7 @@ import type { DenialLog } from "../acl/denial_log.ts";
 import type { Users } from "../acl/users.ts";
 import type { Wait } from "./context/wait.ts";
 import type { TableFolder } from "./tables/table_folder.ts";
+import type { PageReads, VersionMemory } from "./tables/version_memory.ts";
 
 /** The ACL file. Errors are returned as one-line messages. */
 export interface UserFile {
@@ -108,6 +109,10 @@ export interface Services extends ServerFacts {
   readonly diskReader?: ValueReader | undefined;
   readonly searches: Searches;
   readonly tableFolder: TableFolder;
+  readonly versionMemory: VersionMemory;
+  readonly pageReads: PageReads;
+  /** Returns the store's free pages to the system now. Only the first worker has it, and only with FFI. */
+  releaseSparePages?: () => Generator<void>;
   /** The Pub/Sub relay and the link to other shard groups. Both are null on a standalone server. */
   readonly relay: MessageRelay | null;
   readonly shardGroups: ShardGroups | null;

@@ -24,6 +24,7 @@ export type BusKind =
   | "slow-log"
   | "table-file"
   | "table-manager"
+  | "table-memory-receipt"
   | "users-changed"
   | "denials"
   | "latency-events"

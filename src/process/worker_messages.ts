@@ -82,7 +82,13 @@ export interface TableMemoryMessage {
   readonly changes: unknown;
 }
 
-export type MessageToWorker = StartMessage | TableMemoryMessage | DrainMessage | StopMessage | ImportMessage | BusAnswer;
+export type MessageToWorker =
+  | StartMessage
+  | TableMemoryMessage
+  | DrainMessage
+  | StopMessage
+  | ImportMessage
+  | BusAnswer;
 
 /** The worker accepts connections on every host. */
 export interface ListeningMessage {

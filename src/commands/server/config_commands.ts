@@ -9,6 +9,7 @@ import {
   setParameters,
   withRedisParameters,
 } from "../../config/parameters.ts";
+import { TABLES_MEMORY_SHARE } from "../../limits.ts";
 import { MAXMEMORY_WHILE_LOADING, NO_CONFIG_FILE, SYNTAX } from "../../protocol/error_replies.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
@@ -114,9 +115,12 @@ function set(c: CommandContext): void {
   // replica must hold all of its primary's data, so it applies the limit when it is promoted.
   if (setsMaxmemory && (cluster === null || cluster.role === NODE_PRIMARY)) {
     const { account } = c.store;
-    if (settings.maxmemoryBytes < account.limitBytes) account.isAsLoaded = false;
-    // Otherwise all keys would be evicted for tables that cannot stay.
-    account.releaseResidentUntil(() => account.residentBytes < settings.maxmemoryBytes);
+    if (settings.maxmemoryBytes < account.limitBytes) {
+      account.isAsLoaded = false;
+      // Otherwise keys would be evicted for tables that cannot stay.
+      const residentBytesMax = TABLES_MEMORY_SHARE * settings.maxmemoryBytes;
+      account.releaseResidentUntil(() => account.residentBytes <= residentBytesMax);
+    }
     account.limitBytes = settings.maxmemoryBytes;
   }
   if (setsEvents) c.services.messages.countInterest();

@@ -22,6 +22,7 @@ import { gatherFixed, MALFORMED_PAGE, pageOwners, pageStarts, pageWords } from "
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { KeyWords } from "./key_words.ts";
 import { askManager } from "./manager_requests.ts";
+import { isResident } from "./resident_versions.ts";
 import { type ReadableVersion, type RowReading, rowReadingOf } from "./row_reading.ts";
 import type { Selection } from "./selection.ts";
 import { KNOWN_TABLES_MAX } from "./table_store.ts";
@@ -76,7 +77,7 @@ export class FileVersion implements ReadableVersion {
   }
 
   get isResident(): boolean {
-    return this.#services.versionMemory.pagesOf(this.fileName)?.isReadable === true;
+    return isResident(this.#services, this.fileName);
   }
 
   /** The most keys that one read of the file takes. */

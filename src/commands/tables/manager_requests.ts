@@ -26,6 +26,8 @@ export interface ManagerCalls {
   discard(fileName: string): Promise<void>;
   /** Makes a version resident before it is served, if that fits. */
   readIn(fileName: string): Promise<void>;
+  /** Resolves once all workers have a file's long index. */
+  shareIndex(fileName: string): Promise<void>;
   /** Reads the manifests again, and deletes the files that they no longer name. */
   update(): Promise<void>;
   /** Keeps all finished files until `release()`, so that a backup can read those of its point in time. */

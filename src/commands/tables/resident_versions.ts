@@ -1,11 +1,11 @@
-// The versions that this worker reads from memory.
+// Whether versions are read from memory or from their files, for reports.
 import type { Services } from "../services.ts";
 
-export function isResident(_services: Services, _fileName: string): boolean {
-  return false;
+export function isResident({ versionMemory }: Services, fileName: string): boolean {
+  return versionMemory.pagesOf(fileName)?.isReadable === true;
 }
 
 /** Returns the pages that all workers have read from a table's files. */
-export function diskReadsOf(_services: Services, _name: string): number {
-  return 0;
+export function diskReadsOf({ metrics }: Services, name: string): number {
+  return metrics.labelled("tables").get(name)?.diskReads ?? 0;
 }

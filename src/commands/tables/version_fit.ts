@@ -1,13 +1,12 @@
 // The check that a new version fits in memory: on this server, or in each group of a cluster.
 import { SLOTS } from "../../bytes/slots.ts";
+import { TABLES_MEMORY_SHARE } from "../../limits.ts";
 import { runNow } from "../../runtime/pacing.ts";
 import { EvictableEstimate } from "../../store/store.ts";
 import type { Version } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { CommandContext } from "../context/context.ts";
 
-/** The share of `maxmemory` that the keys which cannot be evicted may take with a new version. */
-const FITTING_SHARE = 0.9;
 /** What a page takes beyond its bytes: its slot's rounding, and its key with its index entry. */
 const SLOT_FACTOR = 1.08;
 const PAGE_KEY_BYTES = 72;
@@ -23,7 +22,7 @@ export function checkFit(c: CommandContext, addedBytes: number, freedBytes: numb
   const listed = cluster?.slots.listedSlots ?? null;
   const share = listed === null ? 1 : listed.reduce((sum, each) => sum + each, 0) / SLOTS;
   const fits = (keptBytes: number): boolean =>
-    keptBytes + share * addedBytes <= FITTING_SHARE * settings.maxmemoryBytes;
+    keptBytes + share * addedBytes <= TABLES_MEMORY_SHARE * settings.maxmemoryBytes;
   const totals = store.totals();
   // The estimate may have to read every key.
   if (fits(totals.usedBytes)) return;

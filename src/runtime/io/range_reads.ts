@@ -116,7 +116,12 @@ export class RangeReads {
     // Otherwise the kernel would also read ahead of a miss that follows a cached range.
     this.#libc?.posix_fadvise(file.fd, 0n, 0n, FADV_RANDOM);
     for (const i of missing) {
-      this.#libc?.posix_fadvise(file.fd, BigInt(batch.offsets[i]), BigInt(lengths[i]), FADV_WILLNEED);
+      this.#libc?.posix_fadvise(
+        file.fd,
+        BigInt(batch.offsets[i]),
+        BigInt(lengths[i]),
+        FADV_WILLNEED,
+      );
     }
     if (mayWait) return this.#awaitMissing(file, record, batch, missing);
     for (const i of missing) file.readSync(rangeIn(batch, i), batch.offsets[i]);
@@ -181,7 +186,9 @@ export class RangeReads {
   ): Promise<void> {
     const { offsets, lengths, starts } = batch;
     const heads = offsets.map((offset) => offset % BLOCK_BYTES);
-    const spans = heads.map((head, i) => Math.ceil((head + lengths[i]) / BLOCK_BYTES) * BLOCK_BYTES);
+    const spans = heads.map((head, i) =>
+      Math.ceil((head + lengths[i]) / BLOCK_BYTES) * BLOCK_BYTES
+    );
     const memory = this.allocate(spans.reduce((sum, span) => sum + span, BLOCK_BYTES));
     let at = BLOCK_BYTES - addressOf(memory) % BLOCK_BYTES;
     batch.memory = memory;

@@ -10,16 +10,18 @@ import { SECOND_MS } from "../../runtime/second_timer.ts";
 import { manifestsAdded } from "../../store/store.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { WorkerFolder } from "./worker_folder.ts";
+import type { WorkerMemory } from "./worker_memory.ts";
 
 export function tableManagerTask(
   engine: Engine,
   folder: WorkerFolder,
+  memory: WorkerMemory,
   fail: (error: unknown) => void,
 ): Task {
   const { store, services: { settings, bus } } = engine;
   const load = lateImport("the tables' manager", async () => {
     const { TableManager } = await awaitInRuntime(import("./table_manager.ts"));
-    const manager = new TableManager(engine, folder, fail);
+    const manager = new TableManager(engine, folder, memory, fail);
     await manager.files.list();
     return manager;
   });

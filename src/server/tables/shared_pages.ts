@@ -12,7 +12,11 @@ import {
 } from "../../bytes/shared_copy.ts";
 import { type ResidentPages, SEGMENT_BITS } from "../../commands/tables/version_memory.ts";
 import type { Store } from "../../store/store.ts";
-import { type FileDescription, type FileIndex, PACKED_UNIT_BITS } from "../../tables/file_format.ts";
+import {
+  type FileDescription,
+  type FileIndex,
+  PACKED_UNIT_BITS,
+} from "../../tables/file_format.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { SLACK_BYTES, WordBuffer } from "../../tables/word_buffer.ts";
 

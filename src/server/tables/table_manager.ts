@@ -20,6 +20,7 @@ import { TableFiles } from "./table_files.ts";
 import type { TableHost } from "./table_host.ts";
 import { TableWatch } from "./table_watch.ts";
 import type { WorkerFolder } from "./worker_folder.ts";
+import type { WorkerMemory } from "./worker_memory.ts";
 
 export class TableManager implements ManagerCalls, TableHost {
   readonly files: TableFiles;
@@ -36,6 +37,7 @@ export class TableManager implements ManagerCalls, TableHost {
   constructor(
     readonly engine: Engine,
     readonly folder: WorkerFolder,
+    readonly memory: WorkerMemory,
     readonly fail: (error: unknown) => void,
   ) {
     this.files = new TableFiles(engine, folder);
@@ -68,6 +70,10 @@ export class TableManager implements ManagerCalls, TableHost {
 
   readIn(fileName: string): Promise<void> {
     return this.#residence.readIn(fileName);
+  }
+
+  async shareIndex(fileName: string): Promise<void> {
+    await this.#residence.indexes.read(fileName);
   }
 
   update(): Promise<void> {

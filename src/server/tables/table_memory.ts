@@ -1,15 +1,101 @@
-// Counts the memory of tables in `used_memory`.
+// Counts the memory of tables in `used_memory`, and evicts keys for it.
+import { SLICE_MS } from "../../commands/context/turns.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { TABLES_MEMORY_SHARE } from "../../limits.ts";
+import { runPaced } from "../../runtime/pacing.ts";
+import { sleep } from "../../runtime/sleep.ts";
+import { ACCOUNT_UNIT_BYTES, EvictableEstimate } from "../../store/store.ts";
 
-const UNIT_BYTES = 4096;
+/** Evicting this much takes a few milliseconds at most. */
+export const MEMORY_STEP_BYTES: number = 2 ** 20;
+/** Other workers may take the evicted memory first, and the disk cache or the WAL may lag. */
+const TRIES_MAX = 100;
+const TRIES_WITHOUT_PAUSE = 4;
+const PAUSE_MS = 10;
+/** The pages of evicted keys are returned to the system whenever this much has been evicted. */
+const RELEASE_BYTES = 16 * 2 ** 20;
 
-/** Evicts what the policy allows, and counts `bytes`. Resolves to false if they do not fit. */
-export function takeMemory({ store: { account } }: Engine, bytes: number): Promise<boolean> {
-  const fits = account.usedBytes + bytes <= account.limitBytes;
-  if (fits) account.force(Math.ceil(bytes / UNIT_BYTES));
-  return Promise.resolve(fits);
+const estimates = new WeakMap<Engine, EvictableEstimate>();
+let unreleasedBytes = 0;
+
+export function unitsOf(bytes: number): number {
+  return Math.ceil(bytes / ACCOUNT_UNIT_BYTES);
+}
+
+/** Runs background work between the worker's clients. */
+export function inBackground<Result>(
+  { services }: Engine,
+  work: Generator<unknown, Result>,
+): Promise<Result> {
+  const pace = { sliceMs: SLICE_MS, pause: () => services.yieldToClients() };
+  return runPaced(work, pace) as Promise<Result>;
+}
+
+/** Estimates the used memory that neither eviction nor resident versions can free. */
+export function unevictableBytes(engine: Engine): Promise<number> {
+  const { store, services: { settings, searches } } = engine;
+  const estimate = estimates.getOrInsertComputed(
+    engine,
+    () => new EvictableEstimate(store.shards, searches),
+  );
+  const work = estimate.unevictableBytes(settings.evictionPolicy, true, store.totals());
+  return inBackground(engine, work);
+}
+
+/** Evicts until a step of `bytes` fits, and then calls `take`. Resolves to false if either fails. */
+export async function takeStep(
+  engine: Engine,
+  bytes: number,
+  take: () => boolean,
+): Promise<boolean> {
+  const { store: { account }, services } = engine;
+  const units = unitsOf(bytes);
+  if (account.hasRoom(units)) return take();
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    await (tries < TRIES_WITHOUT_PAUSE ? services.yieldToClients() : sleep(PAUSE_MS));
+    // Nothing is evicted during CLIENT PAUSE.
+    if (services.settings.pauseEndsAtMs <= engine.clock.nowMs()) engine.makeRoom(bytes);
+    if (account.hasRoom(units)) return take();
+  }
+  return false;
+}
+
+/** Call it after each step. Otherwise the process would keep the keys' free pages for some seconds. */
+export async function releaseFreePages(engine: Engine, takenBytes: number): Promise<void> {
+  const { releaseSparePages } = engine.services;
+  unreleasedBytes += takenBytes;
+  if (unreleasedBytes < RELEASE_BYTES || releaseSparePages === undefined) return;
+  unreleasedBytes = 0;
+  await inBackground(engine, releaseSparePages());
+}
+
+/**
+ * Counts `bytes` that cannot give way. It evicts what the policy allows, and frees resident versions.
+ * Resolves to false if they do not fit.
+ */
+export async function takeMemory(engine: Engine, bytes: number): Promise<boolean> {
+  const { account } = engine.store;
+  const bytesMax = TABLES_MEMORY_SHARE * account.limitBytes - bytes;
+  if (account.usedBytes > bytesMax) {
+    const keptBytes = await unevictableBytes(engine);
+    if (keptBytes > bytesMax) return false;
+    account.releaseResidentUntil(() => keptBytes + account.residentBytes <= bytesMax);
+  }
+  for (let taken = 0; taken < bytes; taken += MEMORY_STEP_BYTES) {
+    const step = Math.min(MEMORY_STEP_BYTES, bytes - taken);
+    const take = (): boolean => {
+      account.addTableFiles(unitsOf(step));
+      return true;
+    };
+    if (!await takeStep(engine, step, take)) {
+      giveMemory(engine, taken);
+      return false;
+    }
+    await releaseFreePages(engine, step);
+  }
+  return true;
 }
 
 export function giveMemory({ store: { account } }: Engine, bytes: number): void {
-  account.give(Math.ceil(bytes / UNIT_BYTES));
+  account.addTableFiles(-unitsOf(bytes));
 }
