@@ -38,10 +38,10 @@ export class FileBuilder {
   }
 
   /** Adds the next page's header and rows. For null it adds a page that readers find damaged. */
-  add(page: Uint8Array | null): void {
+  add(page: Uint8Array | null, unitsMin: number = 0): void {
     const at = this.#chunkBytes;
     const length = page?.length ?? 0;
-    const units = unitsOf(length, this.unitBits);
+    const units = Math.max(unitsMin, unitsOf(length, this.unitBits));
     const bytes = units * 2 ** this.unitBits;
     this.#chunk = this.#chunk.withCapacity(at + bytes, at);
     this.#chunk.u8.fill(0, at + length, at + bytes);
