@@ -1,6 +1,6 @@
 // Keeps the names and the descriptions of one database's tables up to date.
 //
-// TABLE.LIST scans all keys and TABLE.INFO checks all pages, so each is repeated the less often, the
+// TABLE.LIST scans all keys and TABLE.INFO checks all versions, so each is repeated the less often, the
 // longer it takes. A denied command is not repeated, because the server logs each attempt.
 import { isDenied } from "./table_status.js";
 

@@ -20,12 +20,21 @@ export function problemsOf(table) {
   if (info === null) return [];
   const served = servedOf(info);
   const damaged = info.versions.filter((version) => version.bad_pages > 0);
-  const problems = damaged.map(({ version, bad_pages: count }) => ({
-    label: version === info.served ? "damaged" : `version ${version} damaged`,
-    text: `Version ${version} of ${name} has ${pluralText(count, "missing or damaged page")}. ` +
-      "Reads of their rows fail, so load the table again.",
-    isFailing: version === info.served,
-  }));
+  const others = damaged.filter((version) => version !== served);
+  const problems = [];
+  if (damaged.includes(served)) {
+    const pages = pluralText(served.bad_pages, "missing or damaged page");
+    const text = `Version ${served.version} of ${name} has ${pages}. ` +
+      "Reads of their rows fail, so load the table again.";
+    problems.push({ label: "damaged", text, isFailing: true });
+  }
+  if (others.length > 0) {
+    const subject = others.length === 1
+      ? `version ${others[0].version}`
+      : `${others.length} versions`;
+    const text = `${name} has missing or damaged pages in ${subject}, which it does not serve.`;
+    problems.push({ label: `${subject} damaged`, text, isFailing: false });
+  }
   if (served !== undefined && ageS(table, served) > (info.max_age_seconds ?? Infinity)) {
     const [age, limit] = [ageS(table, served), info.max_age_seconds].map(durationText);
     const text =
@@ -44,6 +53,9 @@ export function stateText(table) {
   if (info === null) return isDenied(error) ? "no permission" : error;
   const labels = problemsOf(table).map(({ label }) => label);
   if (info.loading === 1) labels.push(`loading, ${Math.floor(info.load_percent)} %`);
+  if (info.versions.some((version) => version.rewrite_pending === 1)) {
+    labels.push("rewrite pending");
+  }
   return labels.join(", ") || (info.served === null ? "not served" : "ready");
 }
 

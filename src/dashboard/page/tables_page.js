@@ -21,6 +21,10 @@ function versionColumn(label, text, styles = {}) {
 const AGE = versionColumn("Age", (version, table) => durationText(ageS(table, version)));
 const ROWS = versionColumn("Rows", ({ rows }) => wholeText(rows));
 const SIZE = versionColumn("Size", ({ bytes }) => bytesText(bytes), { minor: true });
+const READ_FROM = versionColumn("Read from", (it) => it.resident === 1 ? "memory" : "disk", {
+  number: false,
+  minor: true,
+});
 const LOADED_AT = versionColumn("Loaded at", (it) => momentText(it.loaded_at_ms), { minor: true });
 
 function listSpec(onSelect) {
@@ -59,10 +63,11 @@ function versionsSpec(onSelect) {
     rowClass: ({ isSelected }) => isSelected ? "selected" : "",
     columns: [
       versionColumn("Version", ({ version }) => String(version), { number: false, onSelect }),
-      versionColumn("Role", roleText, { number: false }),
+      versionColumn("State", versionStateText, { number: false }),
       AGE,
       ROWS,
       SIZE,
+      READ_FROM,
       LOADED_AT,
     ],
   };
@@ -201,9 +206,8 @@ function maxAgeText({ max_age_seconds: seconds }) {
   return seconds === null ? "–" : durationText(seconds);
 }
 
-function roleText({ version, bad_pages: badCount }, { info: { served } }) {
-  const other = version > (served ?? 0) ? "staged" : "for rollback";
-  return (version === served ? "served" : other) + (badCount > 0 ? ", damaged" : "");
+function versionStateText({ state, bad_pages: badCount, rewrite_pending: isPending }) {
+  return state + (badCount > 0 ? ", damaged" : "") + (isPending === 1 ? ", rewrite pending" : "");
 }
 
 function columnRows({ key, columns, rows, live_key: liveKey }) {

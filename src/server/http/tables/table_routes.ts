@@ -29,7 +29,7 @@ const IDS_PER_TURN = 8192;
 const NOT_FOUND =
   /^ERR (?:no such table '|the table '[\w.-]+' has no (?:served version|version \d+)$)/;
 const DAMAGED =
-  /^ERR the (?:table is damaged|table '[\w.-]+' is incomplete|(?:manifest|schema) of the table ')/;
+  /^ERR the (?:table is damaged|table's file |table '[\w.-]+' is incomplete|(?:manifest|schema) of the table ')/;
 
 /** One reply of a list of commands. */
 type Outcome = { readonly result: unknown } | { readonly error: string };

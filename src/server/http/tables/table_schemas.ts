@@ -1,5 +1,6 @@
 // The schemas of the requests and responses of /v1/tables.
 import { z } from "@hono/zod-openapi";
+import { LOAD_PHASES, VERSION_STATES } from "../../../tables/manifest.ts";
 import { KEY_COLUMNS_MAX } from "../../../tables/schema.ts";
 import { TABLE_NAME } from "../../../tables/table_keys.ts";
 import { CommandArgument, Reply, UnicodeText } from "../json/json_schemas.ts";
@@ -40,11 +41,18 @@ export const TableStatus = z.object({
   name: z.string(),
   served: z.int().nullable(),
   max_age_seconds: z.int().nullable(),
+  keep: z.int().describe("the number of versions that are kept in addition to a staged one"),
   loading: Flag,
   load_percent: z.int().nullable(),
+  load_phase: z.enum(LOAD_PHASES).nullable(),
+  load_idle_seconds: z.int().nullable().describe("the time since the load's last progress"),
   abandoned: Flag,
+  disk_reads: z.int().describe("the pages that reads took from the table's files"),
   versions: z.array(z.object({
     version: z.int(),
+    state: z.enum(VERSION_STATES),
+    resident: Flag.describe("1 if it is in memory"),
+    rewrite_pending: Flag.describe("1 if its file still holds erased rows"),
     loaded_at_ms: z.int(),
     age_seconds: z.int(),
     rows: z.int(),
