@@ -131,7 +131,20 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "A load of the table {{ $labels.table }} on {{ $labels.instance }} has stopped. Its pages take memory until the next load or drop."
+          summary: "A load of the table {{ $labels.table }} on {{ $labels.instance }} has stopped. What it wrote takes space until the next load or drop."
+      # A restart or a rollback reads the version in again, which may take minutes.
+      - alert: MayflyTableNoLongerResident
+        expr: mayfly_table_resident == 0 and max_over_time(mayfly_table_resident[1d]) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The table {{ $labels.table }} on {{ $labels.instance }} was in memory, and is now read from its file, which is slower. Raise maxmemory."
+      - alert: MayflyTableRewriteStuck
+        expr: mayfly_table_rewrite_failed == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Erased rows of the table {{ $labels.table }} on {{ $labels.instance }} are hidden, but stay on disk, because a file cannot be rewritten. The log has the cause."
       - alert: MayflyDiskFailing
         expr: mayfly_log_failed == 1 or mayfly_disk_cache_failed == 1
         for: 1m

@@ -370,5 +370,34 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
             exp_annotations:
-              summary: "A load of the table users on a:7171 has stopped. Its pages take memory until the next load or drop."
+              summary: "A load of the table users on a:7171 has stopped. What it wrote takes space until the next load or drop."
       - { alertname: MayflyTableLoadAbandoned, eval_time: 22m }
+  - interval: 1m
+    input_series:
+      - series: mayfly_table_resident{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 1x4 0x4 1x4 0x14 1x5
+      - series: mayfly_table_resident{job="mayfly",instance="a:7171",db="0",table="too_large"}
+        values: 0x35
+    alert_rule_test:
+      - { alertname: MayflyTableNoLongerResident, eval_time: 9m }
+      - { alertname: MayflyTableNoLongerResident, eval_time: 20m }
+      - alertname: MayflyTableNoLongerResident
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
+            exp_annotations:
+              summary: "The table users on a:7171 was in memory, and is now read from its file, which is slower. Raise maxmemory."
+      - { alertname: MayflyTableNoLongerResident, eval_time: 31m }
+  - interval: 1m
+    input_series:
+      - series: mayfly_table_rewrite_failed{job="mayfly",instance="a:7171",db="0",table="users"}
+        values: 0x2 1x2 0x4 1x14 0x5
+    alert_rule_test:
+      - { alertname: MayflyTableRewriteStuck, eval_time: 5m }
+      - alertname: MayflyTableRewriteStuck
+        eval_time: 23m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "mayfly", instance: "a:7171", db: "0", table: "users" }
+            exp_annotations:
+              summary: "Erased rows of the table users on a:7171 are hidden, but stay on disk, because a file cannot be rewritten. The log has the cause."
+      - { alertname: MayflyTableRewriteStuck, eval_time: 27m }

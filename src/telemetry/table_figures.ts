@@ -3,7 +3,7 @@ import { TABLE_LABEL_BYTES_MAX, TABLES_REPORTED_MAX } from "../limits.ts";
 import { SharedText } from "../runtime/shared_text.ts";
 
 /** The most that a table's JSON takes beside its name. */
-const FIGURES_BYTES_MAX = 256;
+const FIGURES_BYTES_MAX = 384;
 
 /** The members that describe the served version are null if there is none. */
 export interface TableFigures {
@@ -15,6 +15,11 @@ export interface TableFigures {
   readonly loadedAtMs: number | null;
   readonly rowCount: number | null;
   readonly bytes: number | null;
+  /** Both are null if the versions are strings. */
+  readonly isResident: boolean | null;
+  readonly diskBytes: number | null;
+  readonly pendingRewrites: number;
+  readonly hasFailedRewrite: boolean;
   readonly maxAgeS: number | null;
   /** Null until the pages have been checked. */
   readonly isDamaged: boolean | null;

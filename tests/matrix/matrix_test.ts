@@ -19,7 +19,7 @@ const TESTED = COMMANDS.all.filter(({ subcommands, arity }) =>
 const NOT_RUN = /^(?:connection|server|cluster|transactions|pubsub|scripting|search)$/;
 /** These samples reach their handler, which rejects them: they need a binary payload, an LFU policy, a fieldset or a table. */
 const HANDLER_ERRORS =
-  /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy|no such fieldset|a table's|a version's ID|tables need|TABLE\._SHARD is)/;
+  /^(?:ERR )?(?:DUMP payload version|An LFU maxmemory policy|no such fieldset|a table's|a version's ID|tables need|TABLE\._(?:SHARD|FILES) is)/;
 const DEADLINE_MS = 30_000;
 const FAILURES_SHOWN_MAX = 40;
 

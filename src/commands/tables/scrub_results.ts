@@ -1,6 +1,6 @@
-// The damaged pages that the scrub has found, as this worker knows them.
+// The damaged pages that the scrub has found.
 import type { Services } from "../services.ts";
 
-export function badPagesOf(_services: Services, _fileName: string): number {
-  return 0;
+export function badPagesOf({ metrics }: Services, fileName: string): number {
+  return metrics.badPages.read().get(fileName) ?? 0;
 }

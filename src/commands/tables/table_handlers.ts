@@ -6,6 +6,7 @@ import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { LOAD_STEPS } from "./load_steps.ts";
 import { checkPart, getPart } from "./remote_pages.ts";
+import { REPLACE_FILE, TRIM_ERASURE_LOG } from "./rewrite_steps.ts";
 import type { Change } from "./table_changes.ts";
 import { ERASE, ERASE_PART } from "./table_erasure.ts";
 import { tableGet } from "./table_read.ts";
@@ -27,6 +28,8 @@ export const changes = {
   erase: ERASE,
   drop: DROP,
   erasePart: ERASE_PART,
+  replaceInternal: REPLACE_FILE,
+  trimInternal: TRIM_ERASURE_LOG,
 };
 
 export function runRead(c: CommandContext, name: keyof typeof reads): void {
@@ -63,6 +66,9 @@ function checkPlace(c: CommandContext, name: keyof typeof reads | keyof typeof c
   const { services: { cluster }, session, isInTransaction } = c;
   if (name.endsWith("Part") && session.isNode !== true) {
     throw new TableError("TABLE._SHARD is only for the nodes of a cluster");
+  }
+  if (name.endsWith("Internal") && session.isLoader !== true) {
+    throw new TableError("TABLE._FILES is only for the server itself");
   }
   if (cluster === null || name === "drop") return;
   if (isInTransaction && cluster.slots.isShared) {

@@ -26,6 +26,10 @@ export interface WatchedTable {
   readonly manifest: Manifest;
 }
 
+export function labelOf({ database, name }: WatchedTable): string {
+  return `${database} ${name}`;
+}
+
 export interface FoundTables {
   /** In a cluster, only the primary of a manifest's slot has it here. */
   readonly tables: readonly WatchedTable[];

@@ -1,13 +1,10 @@
-// Checks the pages of the reported tables with TABLE.INFO, which also reaches other shard groups.
+// Checks the reported tables with TABLE.INFO, which reads the files' footers, or in a cluster the pages of
+// all shard groups.
 //
 // A table is checked when its versions change, and then at intervals. One check runs at a time.
-import type { Engine } from "../../engine/engine.ts";
-import { JsonWriter, RESULT_FRAME } from "../../protocol/json_writer.ts";
-import { ReplyBuffer } from "../../protocol/reply_buffer.ts";
-import { inProcessChunks } from "../chunk_pool.ts";
-import { takeJsonText } from "../http/json/json_body.ts";
-import { InternalClient } from "../loader_client.ts";
-import type { WatchedTable } from "./manifest_scan.ts";
+import { askInternally } from "./internal_command.ts";
+import { labelOf, type WatchedTable } from "./manifest_scan.ts";
+import type { TableHost } from "./table_host.ts";
 
 const INTERVAL_MS_MIN = 60_000;
 /** A table's next check waits this many times as long as its last one took. */
@@ -38,16 +35,13 @@ interface TableChecks {
 }
 
 export class PageChecks {
-  readonly #engine: Engine;
-  readonly #client: InternalClient;
-  readonly #writer: JsonWriter = new JsonWriter(new ReplyBuffer(inProcessChunks));
+  readonly #host: TableHost;
   /** By `labelOf()`. */
   #tables = new Map<string, TableChecks>();
   #isRunning: boolean = false;
 
-  constructor(engine: Engine, fail: (error: unknown) => void) {
-    this.#engine = engine;
-    this.#client = new InternalClient(engine, fail);
+  constructor(host: TableHost) {
+    this.#host = host;
   }
 
   /** Returns undefined if the version has not been checked yet. */
@@ -73,7 +67,7 @@ export class PageChecks {
   }
 
   async #checkIfDue(table: WatchedTable): Promise<void> {
-    const { clock, services } = this.#engine;
+    const { clock, services } = this.#host.engine;
     const { versions } = table.manifest;
     const checks = this.#tables.get(labelOf(table));
     const ids = versions.map(({ id }) => id).join();
@@ -97,13 +91,7 @@ export class PageChecks {
 
   /** Returns null after an error. */
   async #versionsOf({ name, database }: WatchedTable): Promise<VersionInfo[] | null> {
-    this.#writer.begin(RESULT_FRAME);
-    this.#client.session.select(database);
-    await this.#client.run([["TABLE.INFO", name]], this.#writer);
-    return JSON.parse(takeJsonText(this.#writer)).result?.versions ?? null;
+    const reply = await askInternally(this.#host, database, ["TABLE.INFO", name]);
+    return "error" in reply ? null : (reply.result as { versions: VersionInfo[] }).versions;
   }
-}
-
-function labelOf({ database, name }: WatchedTable): string {
-  return `${database} ${name}`;
 }

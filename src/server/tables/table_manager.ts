@@ -16,6 +16,7 @@ import { ManifestScan } from "./manifest_scan.ts";
 import { Migration } from "./migration.ts";
 import { Residence } from "./residence.ts";
 import { Rewrites } from "./rewrites.ts";
+import { Scrub } from "./scrub.ts";
 import { TableFiles } from "./table_files.ts";
 import type { TableHost } from "./table_host.ts";
 import { TableWatch } from "./table_watch.ts";
@@ -28,6 +29,7 @@ export class TableManager implements ManagerCalls, TableHost {
   readonly #collector: FileCollector;
   readonly #residence: Residence;
   readonly #rewrites: Rewrites;
+  readonly #scrub: Scrub;
   readonly #migration: Migration;
   readonly #watch: TableWatch;
   #lastUpdate: Promise<unknown> = Promise.resolve();
@@ -45,8 +47,9 @@ export class TableManager implements ManagerCalls, TableHost {
     this.#collector = new FileCollector(this);
     this.#residence = new Residence(this);
     this.#rewrites = new Rewrites(this);
+    this.#scrub = new Scrub(this);
     this.#migration = new Migration(this);
-    this.#watch = new TableWatch(this);
+    this.#watch = new TableWatch(this, this.#rewrites);
   }
 
   async create(
@@ -111,6 +114,7 @@ export class TableManager implements ManagerCalls, TableHost {
     if (services.cluster === null) {
       this.#residence.follow(found.tables);
       this.#rewrites.follow(found.tables);
+      this.#scrub.follow(found.tables);
       this.#migration.follow(found.tables);
     }
     this.#watch.follow(found.tables);

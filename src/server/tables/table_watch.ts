@@ -1,47 +1,65 @@
 // Keeps the tables' metrics current, so that a scrape reads neither keys nor pages.
 import { toWallMs } from "../../clock.ts";
-import type { Engine } from "../../engine/engine.ts";
+import { erasedCountOf, isRewritePending } from "../../commands/tables/erased_rows.ts";
+import { isResident } from "../../commands/tables/resident_versions.ts";
+import { badPagesOf } from "../../commands/tables/scrub_results.ts";
 import { TABLES_REPORTED_MAX } from "../../limits.ts";
-import { isLoading, servedVersion } from "../../tables/manifest.ts";
+import { fileNameOf } from "../../tables/file_format.ts";
+import { hasFiles, isLoading, servedVersion, type Version } from "../../tables/manifest.ts";
 import type { TableFigures } from "../../telemetry/table_figures.ts";
 import { UNREADABLE, type WatchedTable } from "./manifest_scan.ts";
 import { PageChecks } from "./page_checks.ts";
+import type { Rewrites } from "./rewrites.ts";
 import type { TableHost } from "./table_host.ts";
 
 export class TableWatch {
-  readonly #engine: Engine;
-  readonly #fail: (error: unknown) => void;
+  readonly #host: TableHost;
+  readonly #rewrites: Rewrites;
   readonly #checks: PageChecks;
 
-  constructor({ engine, fail }: TableHost) {
-    this.#engine = engine;
-    this.#fail = fail;
-    this.#checks = new PageChecks(engine, fail);
+  constructor(host: TableHost, rewrites: Rewrites) {
+    this.#host = host;
+    this.#rewrites = rewrites;
+    this.#checks = new PageChecks(host);
   }
 
   /** Takes all tables, every second and after each change. */
   follow(all: readonly WatchedTable[]): void {
+    const { engine, fail } = this.#host;
     const tables = all.slice(0, TABLES_REPORTED_MAX);
-    this.#engine.services.metrics.tables.write(tables.map((table) => this.#figuresOf(table)));
-    this.#checks.run(tables).catch(this.#fail);
+    engine.services.metrics.tables.write(tables.map((table) => this.#figuresOf(table)));
+    this.#checks.run(tables).catch(fail);
   }
 
   #figuresOf(table: WatchedTable): TableFigures {
+    const { clock, services } = this.#host.engine;
     const { name, database, manifest } = table;
+    const { versions } = manifest;
     const served = servedVersion(manifest);
-    const checks = manifest.versions.map(({ id }) => this.#checks.resultOf(table, id));
-    const isDamaged = manifest === UNREADABLE || checks.some((check) => check?.isDamaged);
-    const wallMs = toWallMs(this.#engine.clock.nowMs());
+    const checks = versions.map(({ id }) => this.#checks.resultOf(table, id));
+    const isDamaged = manifest === UNREADABLE || checks.some((check) => check?.isDamaged) ||
+      versions.some(({ id }) => badPagesOf(services, fileNameOf(name, id)) > 0);
     return {
       name,
       database,
       version: served?.number ?? null,
       loadedAtMs: served?.loadedAtMs ?? null,
-      rowCount: served ? this.#checks.resultOf(table, served.id)?.rowCount ?? null : null,
+      rowCount: served ? this.#rowCountOf(table, served) : null,
       bytes: served?.bytes ?? null,
+      isResident: served && hasFiles(manifest)
+        ? isResident(services, fileNameOf(name, served.id))
+        : null,
+      diskBytes: hasFiles(manifest) ? versions.reduce((sum, { bytes }) => sum + bytes, 0) : null,
+      pendingRewrites: versions.filter(isRewritePending).length,
+      hasFailedRewrite: versions.some((version) => this.#rewrites.hasFailed(version)),
       maxAgeS: manifest.maxAgeS || null,
       isDamaged: !isDamaged && checks.includes(undefined) ? null : isDamaged,
-      isAbandoned: manifest.claim !== null && !isLoading(manifest, wallMs),
+      isAbandoned: manifest.claim !== null && !isLoading(manifest, toWallMs(clock.nowMs())),
     };
+  }
+
+  #rowCountOf(table: WatchedTable, version: Version): number | null {
+    if (hasFiles(table.manifest)) return version.rowCount - erasedCountOf(version);
+    return this.#checks.resultOf(table, version.id)?.rowCount ?? null;
   }
 }

@@ -1,14 +1,22 @@
 // `mayfly table verify`: builds a version's pages again from a file, and compares them.
-import { compareBytes } from "../../../bytes/piecewise_bytes.ts";
+import { compareBytes, FlatBytes } from "../../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../../bytes/latin1.ts";
 import { counted } from "../../../config/counted.ts";
-import { PageScan, readDescription, readIndex } from "../../../tables/file_reading.ts";
-import { hasFiles, type Version } from "../../../tables/manifest.ts";
+import { ErasedKeys } from "../../../tables/erased_keys.ts";
+import { readDescription, readIndex } from "../../../tables/file_reading.ts";
+import {
+  hasFiles,
+  hasSameVersions,
+  type Manifest,
+  type Version,
+} from "../../../tables/manifest.ts";
 import { decodeDirectory, type Directory } from "../../../tables/page_directory.ts";
 import { PageScheme } from "../../../tables/page_format.ts";
 import { type Cell, isVariable, NONE, type RowLayout } from "../../../tables/row_layout.ts";
 import type { Schema } from "../../../tables/schema.ts";
-import { pagePrefix } from "../../../tables/table_keys.ts";
+import { SurvivingPages } from "../../../tables/surviving_pages.ts";
+import { TableError } from "../../../tables/table_error.ts";
+import { erasedKey, pagePrefix } from "../../../tables/table_keys.ts";
 import { typeText } from "../../../tables/value_type.ts";
 import { WordBuffer } from "../../../tables/word_buffer.ts";
 import type { ToolOutput } from "../../tool_failure.ts";
@@ -43,9 +51,30 @@ export async function verifyTable(
   options: VerifyOptions,
   output: ToolOutput,
 ): Promise<void> {
-  using line = new ProgressLine(output.progress);
   using client = await TableClient.connect(options);
-  const manifest = await client.manifest(name);
+  while (true) {
+    const manifest = await client.manifest(name);
+    try {
+      return await verifyVersion(client, name, manifest, path, options, output);
+    } catch (error) {
+      TableError.from(error);
+      if (hasSameVersions(manifest, await client.manifest(name))) throw error;
+      output.warn(
+        `the table '${name}' was loaded or rewritten meanwhile, so the comparison starts again`,
+      );
+    }
+  }
+}
+
+async function verifyVersion(
+  client: TableClient,
+  name: string,
+  manifest: Manifest,
+  path: string,
+  options: VerifyOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using line = new ProgressLine(output.progress);
   const stored = manifest.versions.find((it) => it.number === (options.version ?? manifest.served));
   if (stored === undefined) {
     const missing = options.version === undefined ? "served version" : `version ${options.version}`;
@@ -71,12 +100,17 @@ export async function verifyTable(
 }
 
 async function openFile(client: TableClient, name: string, stored: Version): Promise<StoredPages> {
+  const log = stored.erasedCount ? await client.ask(name, ["GET", erasedKey(name)]) : null;
+  const erased = new ErasedKeys().follow(
+    log instanceof Uint8Array ? new FlatBytes(log) : null,
+    stored,
+  );
   const file = client.fileOf(name, stored);
   const footer = await completed(readDescription(file));
   const index = await completed(readIndex(file, footer));
   const directory = { ...footer, firstSlices: index.firstSlices };
   async function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
-    const scan = new PageScan(file, footer, index);
+    const scan = new SurvivingPages(file, footer, index, erased);
     let doneCount = 0;
     for (const { number, bytes, rowCount } of version.pages(directory)) {
       comparison.compare(number, bytes, await completed(scan.next()));
