@@ -1,20 +1,42 @@
 // The rows that are erased, but still in their versions' files.
-import type { ErasedKeys } from "../../tables/erased_keys.ts";
+import { ErasedKeys, NOT_ERASED } from "../../tables/erased_keys.ts";
 import type { Version } from "../../tables/manifest.ts";
 import { erasedKey } from "../../tables/table_keys.ts";
+import { FOUND } from "../context/matrix_reply.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { KeyWords } from "./key_words.ts";
 import type { TableStore } from "./table_store.ts";
 
+/** By the object with which this worker keeps a version open. */
+const erasedByVersion = new WeakMap<object, ErasedKeys>();
+
 /** Call it for the first `count` gathered rows of a step, before the live cells and `finish()`. */
 export function hideErasedRows(
-  _tables: TableStore,
-  _name: string,
-  _version: Version,
-  _keys: KeyWords,
-  _count: number,
-  _rows: GatheredRows,
-): void {}
+  erased: ErasedKeys,
+  { words: { i32 }, starts }: KeyWords,
+  count: number,
+  rows: GatheredRows,
+): void {
+  for (let row = 0; row < count; row++) {
+    if (rows.found[row] !== FOUND) continue;
+    if (erased.indexOf(i32, starts[row], starts[row + 1]) !== NOT_ERASED) rows.setMissing(row);
+  }
+}
+
+/** Like `followLog()`, for the set that this worker keeps as long as `open`. */
+export function erasedKeysOf(
+  tables: TableStore,
+  name: string,
+  version: Version,
+  open: object,
+): ErasedKeys {
+  return followLog(
+    tables,
+    name,
+    version,
+    erasedByVersion.getOrInsertComputed(open, () => new ErasedKeys()),
+  );
+}
 
 export function erasedCountOf({ erasedCount = 0 }: Version): number {
   return erasedCount;

@@ -24,6 +24,7 @@ import type { KeyWords } from "./key_words.ts";
 import { askManager } from "./manager_requests.ts";
 import { isResident } from "./resident_versions.ts";
 import { type ReadableVersion, type RowReading, rowReadingOf } from "./row_reading.ts";
+import { reportBadPage } from "./scrub_results.ts";
 import type { Selection } from "./selection.ts";
 import { KNOWN_TABLES_MAX } from "./table_store.ts";
 import { SEGMENT_BITS, SHARED_INDEX_BYTES_MIN } from "./version_memory.ts";
@@ -149,6 +150,7 @@ export class FileVersion implements ReadableVersion {
       for (let row = 0; row < starts.length; row++) {
         const page = keys.places[row] >> scheme.binBits;
         if (!isSealed(memory, starts[row], lengths[row], scheme.markOf(page))) {
+          reportBadPage(this.#services, fileName);
           throw unreadableFile(fileName, `its page ${page} is damaged`);
         }
         pageOwners[row] = 0;

@@ -1,6 +1,7 @@
 // What all changes of a table share: a check in time slices, one write of its manifest with every shard
 // locked, and then the freeing of what that no longer names.
 import { TURN_MS_MAX } from "../../limits.ts";
+import { DISCONNECTED } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
@@ -9,7 +10,7 @@ import { TableError } from "../../tables/table_error.ts";
 import { erasedKey, manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { loadArguments } from "../context/loaded_arguments.ts";
-import { prepareInTimeSlices } from "../context/turns.ts";
+import { continueInTimeSlices, prepareInTimeSlices, SLICE_MS } from "../context/turns.ts";
 import { askManager } from "./manager_requests.ts";
 import { tableLogLine } from "./table_log.ts";
 import { sweepAndReply } from "./table_sweep.ts";
@@ -74,6 +75,14 @@ export function* orErrorReply(work: WaitingWork<Finish>): WaitingWork<Finish> {
     const text = TableError.from(error).reply;
     return (reply) => reply.error(text);
   }
+}
+
+/** Replies with the result of work that runs commands, and so cannot start within this one. */
+export function replyAfter(c: CommandContext, work: WaitingWork<Finish>): void {
+  c.park(
+    continueInTimeSlices(c.services, c.session, orErrorReply(work), SLICE_MS)
+      .then((finish) => finish ?? ((reply) => reply.error(DISCONNECTED))),
+  );
 }
 
 /** Runs `use` with `key` as argument 1, so that it can change that key like a declared one. */
