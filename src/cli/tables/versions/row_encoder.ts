@@ -72,9 +72,17 @@ export class RowEncoder {
       new ColumnCursor(storedColumn(column, file, kept), file.handle);
     const keys = this.typed.keys.map(open);
     const columns = this.typed.columns.map(open);
+    const all = [...this.typed.keys, ...this.typed.columns];
+    const varying = [...keys, ...columns].filter((_, i) => isVariable(all[i]));
     const rowCount = kept?.countIn(file.firstRow, file.firstRow + file.rowCount) ?? file.rowCount;
     for (let done = 0; done < rowCount;) {
-      const count = Math.min(this.#blockRows, rowCount - done);
+      // The last block says nothing about the lengths of the next values.
+      const count = file.read(() =>
+        varying.reduce(
+          (countMax, cursor) => cursor.countWithin(countMax, BLOCK_BYTES),
+          Math.min(this.#blockRows, rowCount - done),
+        )
+      );
       const keyError = file.read(() => this.#readBlock(keys, columns, count));
       if (keyError !== null) {
         const row = kept === null ? `row ${done + keyError.row + 1}` : "a row";
