@@ -16,6 +16,7 @@ services:
     environment:
       MAYFLY_REQUIREPASS_FILE: /run/secrets/password
       MAYFLY_DISK_CACHE: ${MAYFLY_DISK_CACHE:-0}
+      MAYFLY_TABLE_DISK_LIMIT: ${MAYFLY_TABLE_DISK_LIMIT:-20gb}
     secrets:
       - password
     volumes:

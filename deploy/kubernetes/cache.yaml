@@ -63,6 +63,9 @@ spec:
               valueFrom:
                 resourceFieldRef:
                   resource: limits.memory
+            # The server cannot see the size limit of a volume.
+            - name: MAYFLY_TABLE_DISK_LIMIT
+              value: 5gb
             - name: MAYFLY_PERSISTENCE
               value: "off"
           resources:
@@ -99,5 +102,5 @@ spec:
       volumes:
         - name: data
           emptyDir:
-            # The disk cache's file fits. The pod is evicted if it exceeds the limit.
-            sizeLimit: 5Gi
+            # The disk cache's file and the tables fit. The pod is evicted if it exceeds the limit.
+            sizeLimit: 10Gi

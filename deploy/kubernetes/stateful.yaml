@@ -62,6 +62,9 @@ spec:
               valueFrom:
                 resourceFieldRef:
                   resource: limits.memory
+            # The server cannot see the size limit of a volume.
+            - name: MAYFLY_TABLE_DISK_LIMIT
+              value: 3gb
           resources:
             requests:
               cpu: "1"
@@ -93,7 +96,7 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-  # The log and two snapshots of a full cache fit, and so does the disk cache's file.
+  # The log and two snapshots of a full cache fit, and so do the disk cache's file and the tables.
   # Hashes that share their names can make a snapshot four times maxmemory.
   volumeClaimTemplates:
     - metadata:

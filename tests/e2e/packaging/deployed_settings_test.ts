@@ -92,13 +92,18 @@ Deno.test("each grace period covers the drain time and stopping", () => {
   for (const seconds of periods) assert.ok(Number(seconds) >= DRAIN_S + STOP_S, `${periods}`);
 });
 
-Deno.test("the Kubernetes volumes hold the disk cache's file", () => {
+Deno.test("the Kubernetes volumes hold the disk cache's file and the tables", () => {
   const [{ data }, cache, stateful] = manifestsOf("disk-cache", "cache", "stateful");
   const bytes = (text: string) => parseMemorySize(text)!, fileBytes = bytes(data.MAYFLY_DISK_CACHE);
-  assert.ok(fileBytes < bytes(podOf([cache]).volumes[0].emptyDir.sizeLimit));
+  const tableBytes = (manifest: typeof cache): number =>
+    bytes(
+      podOf([manifest]).containers[0].env
+        .find(({ name }: { name: string }) => name === "MAYFLY_TABLE_DISK_LIMIT").value,
+    );
+  assert.ok(fileBytes + tableBytes(cache) < bytes(podOf([cache]).volumes[0].emptyDir.sizeLimit));
   // The WAL and snapshots take three snapshots. With shared names, each is up to four times maxmemory,
   // which is at most half of the limit.
   const walBytes = 6 * bytes(podOf([stateful]).containers[0].resources.limits.memory);
   const { storage } = stateful.spec.volumeClaimTemplates[0].spec.resources.requests;
-  assert.ok(fileBytes + walBytes < bytes(storage));
+  assert.ok(fileBytes + walBytes + tableBytes(stateful) < bytes(storage));
 });
