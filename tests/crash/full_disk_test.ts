@@ -9,6 +9,7 @@ import { connect, plain, type RespClient } from "../support/clients/resp_client.
 import { wholeRow, writeRows } from "../support/data/feature_rows.ts";
 import { until } from "../support/polling.ts";
 import { freePort, runMayfly, startServer } from "../support/servers/server.ts";
+import { SmallDisk } from "../support/servers/small_disk.ts";
 import { infoNumber, readInfo } from "../support/servers/server_numbers.ts";
 import { EVICT_ANY_KEY } from "../support/eviction_flags.ts";
 
@@ -18,30 +19,6 @@ const DISK_MIB = 48;
 const BALLAST_MIB = 30;
 const VALUE_BYTES = 100_000;
 const WRITES_MAX = (DISK_MIB << 20) / VALUE_BYTES;
-
-/** A small tmpfs that is unmounted when this goes out of scope. */
-class SmallDisk {
-  readonly path = Deno.makeTempDirSync({ prefix: "mayfly-small-" });
-
-  constructor(sizeMib: number) {
-    this.#run("mount", "-t", "tmpfs", "-o", `size=${sizeMib}m`, "mayfly-test", this.path);
-  }
-
-  remountReadOnly(): void {
-    this.#run("mount", "-o", "remount,ro", this.path);
-  }
-
-  /** Unmounts lazily, because a process may still be using it. */
-  [Symbol.dispose](): void {
-    this.#run("umount", "--lazy", this.path);
-    Deno.removeSync(this.path);
-  }
-
-  #run(program: string, ...args: string[]): void {
-    const { success, stderr } = new Deno.Command(program, { args }).outputSync();
-    if (!success) throw new Error(`${program} failed: ${new TextDecoder().decode(stderr)}`);
-  }
-}
 
 /** Runs a test. If its cleanup fails after an earlier error, reports both errors. */
 async function tellingAll(test: () => Promise<void>): Promise<void> {

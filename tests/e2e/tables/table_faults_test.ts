@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { ids } from "../../support/data/parquet_files.ts";
 import {
   BY_ID,
-  namedKeyCount,
   nightFile,
   nightOf,
+  statesOf,
   table,
+  tableFilesIn,
   tableKeys,
-  untilKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needsNodeRuntime, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
@@ -62,53 +62,58 @@ Deno.test("a refresh spares the readers a second connection of the loader", asyn
 });
 
 Deno.test(
-  "a killed or interrupted load leaves the served version",
+  "a killed or interrupted load leaves the served version and the rollback",
   needsUnix("signals"),
   async () => {
     using folder = new DataDirectory();
-    await using server = await startServer();
-    await table(0, server, ...loadOf(folder, 1));
-    const keys = await tableKeys(server);
-    const end = async (signal: Deno.Signal): Promise<MayflyProcess> => {
+    using data = new DataDirectory();
+    using clock = new ServerClock();
+    await using server = await startServer({ flags: data.flags("never"), clock });
+    for (const night of [0, 1]) await table(0, server, ...loadOf(folder, night), "--keep", "2");
+    const files = tableFilesIn(data);
+    const start = async (): Promise<MayflyProcess> => {
       const args = ["table", ...loadOf(folder, 2), "--rate", "1000", "-p", `${server.port}`];
       const loader = new MayflyProcess(args, {});
-      await untilKeys(server, keys.length + 3);
-      loader.signal(signal);
-      await loader.exit;
-      assert.equal(await nightOf(server, ROWS), 1);
+      await until("it has a file", () => tableFilesIn(data).length > files.length);
       return loader;
     };
-    assert.match((await end("SIGINT")).output().stderr, /the load was interrupted/);
-    assert.deepEqual(await tableKeys(server), keys);
-    await end("SIGKILL");
-    assert.match(await table(1, server, ...loadOf(folder, 3)), /another load .* is running/);
-    const manifestKey = "mayfly-table:users:{users}";
-    const manifest = JSON.parse(await ask(server, "GET", manifestKey) as string);
-    const claim = { ...manifest.claim, expiresAtMs: manifest.claim.expiresAtMs - 60_000 };
-    await ask(
-      server,
-      "SET",
-      manifestKey,
-      JSON.stringify({ ...manifest, stamp: "0".repeat(16), claim }),
-    );
-    await table(0, server, ...loadOf(folder, 3));
-    assert.equal((await tableKeys(server)).length, await namedKeyCount(server));
+    const interrupted = await start();
+    interrupted.signal("SIGINT");
+    await interrupted.exit;
+    assert.match(interrupted.output().stderr, /the load was interrupted/);
+    assert.deepEqual(tableFilesIn(data), files);
+    const frozen = await start();
+    frozen.signal("SIGSTOP");
+    try {
+      assert.match(await table(1, server, ...loadOf(folder, 3)), /another load .* is running/);
+      clock.advance(60_000);
+      await until("its file goes", () => `${tableFilesIn(data)}` === `${files}`);
+      await server.untilLogged(/table 'users': a load was abandoned/);
+    } finally {
+      frozen.signal("SIGCONT");
+    }
+    assert.equal(await frozen.exit, 1);
+    assert.match(frozen.output().stderr, /silent for 50 s/);
+    assert.equal(await nightOf(server, ROWS), 1);
+    await table(0, server, "rollback", "users");
+    assert.equal(await nightOf(server, ROWS), 0);
   },
 );
 
 Deno.test("after kill -9 of the server, a table is wholly old or wholly new", async () => {
   using folder = new DataDirectory();
   using data = new DataDirectory();
-  const flags = data.flags("everysec");
+  const flags = data.flags("interval");
   await using first = await startServer({ flags });
   await table(0, first, ...loadOf(folder, 1));
-  const keyCount = (await tableKeys(first)).length;
+  const files = tableFilesIn(data);
   const lost = table(1, first, ...loadOf(folder, 2), ...SLOWLY);
-  await untilKeys(first, keyCount + 20);
+  await until("it has a file", () => tableFilesIn(data).length > 1);
   await first.kill();
   await lost;
   await using second = await startServer({ flags });
   assert.equal(await nightOf(second, ROWS), 1);
+  assert.deepEqual(tableFilesIn(data), files);
   await table(0, second, "drop", "users");
   assert.equal(await ask(second, "DBSIZE"), 0);
   await table(0, second, ...loadOf(folder, 3));
@@ -121,17 +126,23 @@ Deno.test("after kill -9 of the server, a table is wholly old or wholly new", as
   await table(0, third, "verify", "users", nightFile(folder, 3, ROWS - 1));
 });
 
-Deno.test("a load whose pages vanish does not switch", async () => {
+Deno.test("neither a load nor a switch serves a version whose file has vanished", async () => {
   using folder = new DataDirectory();
-  await using server = await startServer();
+  using data = new DataDirectory();
+  await using server = await startServer({ flags: data.flags("never") });
   await table(0, server, ...loadOf(folder, 1));
-  const served = await tableKeys(server);
+  const files = tableFilesIn(data);
+  const newPath = async (): Promise<string> =>
+    `${data.path}/${await until("a file", () => tableFilesIn(data).find((it) => it !== files[0]))}`;
   const failing = table(1, server, ...loadOf(folder, 2), ...SLOWLY);
-  await untilKeys(server, served.length + 5);
-  const page = (await tableKeys(server)).find((key) => !served.includes(key) && /\d$/.test(key));
-  await ask(server, "DEL", page!);
-  assert.match(await failing, /is incomplete: 1 of its/);
-  assert.deepEqual(await tableKeys(server), served);
+  Deno.removeSync(await newPath());
+  assert.match(await failing, /file cannot be written/);
+  assert.deepEqual(tableFilesIn(data), files);
+  await table(0, server, ...loadOf(folder, 2), "--no-switch");
+  Deno.truncateSync(await newPath(), 8192);
+  assert.match(await table(1, server, "switch", "users"), /cannot be read/);
+  assert.deepEqual(await statesOf(server), ["1 served", "2 staged"]);
+  assert.match(await table(1, server, "status"), /version 2 of 'users' is incomplete/);
 });
 
 Deno.test("no policy, default TTL, rule or compression touches a table", async () => {
@@ -150,26 +161,21 @@ Deno.test("no policy, default TTL, rule or compression touches a table", async (
     await table(0, server, ...loadOf(folder, 1, ROWS, 200));
     await fill(server, "after:", 12_000, 2000);
     await table(0, server, "verify", "users", nightFile(folder, 1, ROWS, 200));
-    const [page] = await tableKeys(server);
-    assert.equal(await ask(server, "TTL", page), -1, flags.join(" "));
-    const bytes = Number(await ask(server, "STRLEN", page));
-    assert.ok(Number(await ask(server, "MEMORY", "USAGE", page)) > bytes, flags.join(" "));
+    const [manifest] = await tableKeys(server);
+    assert.equal(await ask(server, "TTL", manifest), -1, flags.join(" "));
   }
 });
 
-Deno.test("a version must fit, and a full server still switches, erases and drops", async () => {
+Deno.test("a version may exceed memory, and a full server still loads, switches, erases and drops", async () => {
   using folder = new DataDirectory();
   using data = new DataDirectory();
   await using server = await startServer({
     flags: ["--maxmemory", "32mb", ...data.flags("never")],
   });
-  for (const night of [1, 2, 3]) await table(0, server, ...loadOf(folder, night, ROWS, 400));
-  const keys = await tableKeys(server);
-  const large = await table(1, server, ...loadOf(folder, 4, ROWS, 1000), "--force");
-  assert.match(large, /the version does not fit: it needs .* nine tenths/);
-  assert.deepEqual(await tableKeys(server), keys);
-  await fill(server, "job:", 8000, 4000);
+  await table(0, server, ...loadOf(folder, 2, ROWS, 2000));
+  await fill(server, "job:", 10_000, 4000);
   assert.match(`${await ask(server, "SET", "one-more", "x".repeat(4000))}`, /^-OOM/);
+  await table(0, server, ...loadOf(folder, 3, ROWS, 400));
   await table(0, server, "rollback", "users");
   const erased = ids(1000, 2000).map(String);
   assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", ...erased), 1000);
@@ -234,7 +240,7 @@ Deno.test("on Node.js, a table that spills is loaded and served", needsNodeRunti
   await table(0, server, "verify", "users", args[3]);
 });
 
-Deno.test("a load switches only once its pages are synced", async () => {
+Deno.test("a load switches only once its file is synced", async () => {
   using folder = new DataDirectory();
   using data = new DataDirectory();
   const holdPath = `${folder.path}/hold`;
@@ -262,11 +268,13 @@ Deno.test("the log has a line for each load, switch, rollback and drop", async (
     await table(0, server, operation, "users");
   }
   await server.untilLogged(/table 'users': dropped/);
-  const lines = server.output().stderr.matchAll(/table 'users': (.*)/g);
-  assert.deepEqual([...lines].map(([, text]) => text.replace(/, \d+ bytes/, "")), [
+  const lines = [...server.output().stderr.matchAll(/table 'users': (.*)/g)].map(([, it]) => it);
+  assert.equal(lines.filter((it) => it === "a load has begun").length, 3);
+  const changes = lines.filter((it) => !/has begun|resident/.test(it));
+  assert.deepEqual(changes.map((text) => text.replace(/, [\d.]+ KiB/, "")), [
     "loaded version 1 (5 rows), which is served",
     "loaded version 2 (5 rows), which is staged",
-    "a load was refused or interrupted",
+    'a load was refused: "it is suspicious: it has 1 rows instead of 5"',
     "switched to version 2",
     "rolled back to version 1",
     "dropped",

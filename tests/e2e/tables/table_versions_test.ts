@@ -4,12 +4,11 @@ import { type Columns, ids, writeParquet } from "../../support/data/parquet_file
 import {
   BY_ID,
   loadColumns,
-  namedKeyCount,
   nightFile,
   nightOf,
+  statesOf,
   table,
-  tableKeys,
-  untilKeys,
+  untilWriting,
 } from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -35,14 +34,15 @@ async function setUp() {
   };
 }
 
-Deno.test("two versions are kept, and a rollback serves the older", async () => {
+Deno.test("without persistence two versions are kept, and a rollback serves the older", async () => {
   await using test = await setUp();
   const { server, loadNight } = test;
   assert.match(await loadNight(1), /^users: version 1 is served.*\n {2}500 rows, /);
   assert.match(await table(1, server, "rollback", "users"), /keeps no older version/);
   await loadNight(2);
   assert.match(await loadNight(3), /500 rows, [\d.]+ KiB \(version 2: 500 rows, /);
-  assert.equal((await tableKeys(server)).length, await namedKeyCount(server));
+  assert.deepEqual(await statesOf(server), ["2 previous", "3 served"]);
+  assert.equal(await ask(server, "DBSIZE"), 1);
   assert.match(
     `${await ask(server, "TABLE.GET", "users", "VERSION", "1", "IDS", "0")}`,
     /no version/,
@@ -82,18 +82,52 @@ Deno.test("staged versions are switched together, or not at all", async () => {
   await table(0, server, "switch", "users", "items");
   await table(0, server, "rollback", "users", "items");
   assert.deepEqual(await nights(), [1, 1]);
-  await table(0, server, "switch", "users");
+  assert.match(await table(1, server, "switch", "users"), /no version is staged .* with --version/);
+  await loadNight(3, "items", "--no-switch");
   assert.match(
     await table(1, server, "switch", "users", "items"),
     /no version is staged for 'users'/,
   );
+  assert.deepEqual(await nights(), [1, 1]);
+  await table(0, server, "switch", "users", "--version", "20270108");
+  await table(1, server, "switch", "users", "items");
   assert.deepEqual(await nights(), [2, 1]);
   assert.match(await loadNight(3, "users", "--keep", "1"), /version 20270109 /);
   assert.doesNotMatch(await table(0, server, "status", "users"), /version 1\b/);
   await test.load(2, GOOD, "--no-switch", "--keep", "1");
-  const pages = await tableKeys(server, "items");
-  await ask(server, "DEL", ...pages.filter((key) => key.endsWith(":0")));
-  assert.match(await table(1, server, "switch", "items"), /is incomplete: 1 of its/);
+});
+
+Deno.test("--keep lasts, rolled-back versions go first, and a rollback can be repeated", async () => {
+  await using test = await setUp();
+  const { server, loadNight } = test;
+  await loadNight(1, "users", "--keep", "4");
+  for (const night of [2, 3, 4, 5]) await loadNight(night);
+  await loadNight(6, "users", "--no-switch");
+  for (const night of [4, 3]) {
+    await table(0, server, "rollback", "users");
+    assert.equal(await nightOf(server, 500), night);
+  }
+  const states = ["2 previous", "3 served", "4 rolled back", "5 rolled back"];
+  assert.deepEqual(await statesOf(server), [...states, "6 staged"]);
+  await loadNight(7, "users", "--no-switch");
+  assert.deepEqual(await statesOf(server), [...states, "7 staged"]);
+  await table(0, server, "switch", "users");
+  assert.deepEqual(await statesOf(server), [
+    "2 previous",
+    "3 previous",
+    "5 rolled back",
+    "7 served",
+  ]);
+  assert.match(await table(1, server, "drop", "users", "--version", "7"), /is served: switch/);
+  assert.match(await table(1, server, "drop", "users", "--version", "6"), /has no version 6/);
+  await table(0, server, "drop", "users", "--version", "3");
+  await table(0, server, "rollback", "users");
+  assert.equal(await nightOf(server, 500), 2);
+  await loadNight(8, "users", "--keep", "1");
+  assert.deepEqual(await statesOf(server), ["8 served"]);
+  for (const night of [9, 10]) await loadNight(night);
+  assert.equal((await statesOf(server)).length, 3);
+  await test.load(2, GOOD, "--keep", "101");
 });
 
 Deno.test("a refused load keeps both versions, and names the cause", async () => {
@@ -103,7 +137,7 @@ Deno.test("a refused load keeps both versions, and names the cause", async () =>
   assert.equal(await ask(server, "DBSIZE"), 0);
   await load(0, GOOD);
   await load(0, GOOD);
-  const keys = await tableKeys(server);
+  const states = await statesOf(server);
   const { id, a, b } = GOOD;
   const faults: [Columns, RegExp][] = [
     [{ ...GOOD, id: [...ids(0, 9), 3n] }, /the key "3" is repeated/],
@@ -129,7 +163,8 @@ Deno.test("a refused load keeps both versions, and names the cause", async () =>
   ];
   for (const [columns, error] of doubts) assert.match(await load(1, columns), error);
   assert.match(await load(1, GOOD, "--version", "2"), /--version must be above 2/);
-  assert.deepEqual(await tableKeys(server), keys);
+  assert.deepEqual(await statesOf(server), states);
+  assert.match(`${await ask(server, "INFO", "stats")}`, /table_loads_refused:16\b/);
   const grown = { id: id.slice(1), a: a.slice(1), b: b.slice(1), c: a.slice(1) };
   assert.match(await load(0, grown), /c +float64, 0 nulls \(version 2: none\)/);
   assert.match(await load(0, { id, a }, "--force"), /b +dropped \(version 3: int64, 0 nulls\)/);
@@ -186,13 +221,15 @@ Deno.test("an erasure changes both versions, and waits for no running load", asy
   assert.equal((await table(0, server, "status")).match(/ 498 rows, /g)!.length, 2);
   await table(0, server, "drop", "users");
   await loadNight(1);
-  const keyCount = (await tableKeys(server)).length;
   const slow = ["load", "users", nightFile(folder, 2, 50_000), ...BY_ID, "--rate", "1000"];
   const running = table(1, server, ...slow);
-  await untilKeys(server, keyCount + 1);
+  await untilWriting(server);
   assert.match(`${await ask(server, "TABLE.ERASE", "users", "IDS", "1")}`, /^-ERR .*load/);
   assert.match(await test.load(1, GOOD), /another load of the table 'users' is running/);
-  assert.match(await table(0, server, "status"), /a load is running/);
+  assert.match(
+    await table(0, server, "status"),
+    /a load is running \(\d+ %, writing, last progress \d+ s ago\)/,
+  );
   assert.equal(await nightOf(server, 500), 1);
   await table(0, server, "drop", "users");
   assert.match(await running, /was dropped, or another load has taken it over/);
@@ -207,7 +244,7 @@ Deno.test("status fails for a stale table, which is still served", async () => {
   await loadNight(2);
   assert.match(
     await table(0, server, "status"),
-    /^users: version 2 is served, its --max-age is 1 d 2 h\n {2}version 2: loaded \d+ s ago, 500 rows, .*\n {4}id +int64, key\n {4}night +float32, 0 nulls\n/,
+    /^users: version 2 is served, its --max-age is 1 d 2 h\n {2}version 2: served, loaded \d+ s ago, 500 rows, .*\n {4}id +int64, key\n {4}night +float32, 0 nulls\n/,
   );
   await loadNight(3, "users", "--max-age", "1");
   await until("it ages", async () =>

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { connect, plain } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
-import { ask } from "../servers/node_group.ts";
+import { ask, untilReply } from "../servers/node_group.ts";
 import { runHere } from "../servers/tool_run.ts";
 import { type Columns, ids, writeParquet } from "./parquet_files.ts";
 
@@ -72,4 +72,20 @@ export async function namedKeyCount(server: Server): Promise<number> {
 
 export function untilKeys(server: Server, count: number): Promise<unknown> {
   return until("keys arrive", async () => Number(await ask(server, "DBSIZE")) > count);
+}
+
+/** Returns the names of the tables' files in a data directory, including unfinished ones. */
+export function tableFilesIn({ path }: Folder): string[] {
+  const names = [...Deno.readDirSync(path)].map(({ name }) => name);
+  return names.filter((name) => /^(?:snapshot-)?table-/.test(name)).sort();
+}
+
+/** Returns the number and the state of each version, such as `1 previous`. */
+export async function statesOf(server: Server, name = "users"): Promise<string[]> {
+  const info = `${await ask(server, "TABLE.INFO", name)}`;
+  return [...info.matchAll(/version,(\d+),.*?,state,([a-z ]+)/g)].map(([, n, it]) => `${n} ${it}`);
+}
+
+export function untilWriting(server: Server, name = "users"): Promise<unknown> {
+  return untilReply(server, /load_phase,writing/, "TABLE.INFO", name);
 }
