@@ -1,5 +1,6 @@
 // The second step of TABLE.ERASE for a table of files: with the shards locked, it adds the rows that
 // were found to the erasure log, and counts them in the manifest.
+import { latin1 } from "../../bytes/latin1.ts";
 import { fillPieces, joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { NOT_ERASED } from "../../tables/erased_keys.ts";
 import { blockBytes, ERASURE_LOG_BYTES_MAX, newLogStamp } from "../../tables/erasure_log.ts";
@@ -66,7 +67,7 @@ function withErased(
   const erased = erasedKeysOf(tables, name, version, open);
   const seen = new Set<string>();
   const added = rows.filter(({ index, key }) => {
-    const text = key.join();
+    const text = latin1(new Uint8Array(key.buffer, key.byteOffset, key.byteLength));
     const rank = erased.indexOf(key, 0, key.length);
     if (seen.has(text) || rank !== NOT_ERASED && rank < erasedCountOf(version)) return false;
     seen.add(text);
