@@ -104,3 +104,14 @@ export function isVariable({ type }: TableColumn): boolean {
 export function hasNullMark({ name }: ValueType): boolean {
   return name === "float32" || name === "float64";
 }
+
+/** Whether a cell is null in the row whose cells start at the word `first`. */
+export function isNullCell(
+  { u8, i32 }: WordViews,
+  first: number,
+  { column, at, nullBit }: Cell,
+): boolean {
+  if (column.type.name === "float32") return i32[first + (at >> 2)] === NULL_SINGLE;
+  if (column.type.name === "float64") return i32[first + (at >> 2) + 1] === NULL_DOUBLE;
+  return (u8[4 * first + (nullBit >> 3)] & 1 << (nullBit & 7)) !== 0;
+}

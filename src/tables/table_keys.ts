@@ -39,6 +39,10 @@ export function erasedKey(name: string): string {
   return `${prefixOf(name)}erased:{${name}}`;
 }
 
+export function isErasedKey(key: string): boolean {
+  return key === erasedKey(key.slice(key.lastIndexOf("{") + 1, -1));
+}
+
 export function pagePrefix(name: string, id: string): string {
   return `${prefixOf(name)}${id}:`;
 }

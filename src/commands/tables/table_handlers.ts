@@ -4,6 +4,7 @@ import { CONSISTENCY_QUORUM } from "../../session.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
+import { CONVERT_TO_FILES } from "./conversion_step.ts";
 import { LOAD_STEPS } from "./load_steps.ts";
 import { checkPart, getPart } from "./remote_pages.ts";
 import { REPLACE_FILE, TRIM_ERASURE_LOG } from "./rewrite_steps.ts";
@@ -31,6 +32,7 @@ export const changes = {
   erasePart: ERASE_PART,
   replaceInternal: REPLACE_FILE,
   trimInternal: TRIM_ERASURE_LOG,
+  convertInternal: CONVERT_TO_FILES,
 };
 
 export function runRead(c: CommandContext, name: keyof typeof reads): void {

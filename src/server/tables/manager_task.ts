@@ -18,10 +18,16 @@ export function tableManagerTask(
   memory: WorkerMemory,
   fail: (error: unknown) => void,
 ): Task {
-  const { store, services: { settings, bus } } = engine;
+  const { store, services: { settings, bus, ring } } = engine;
+  let isRecovered: boolean | undefined;
+  // The first call is within a second after the start, before a client is likely to add a table.
+  const hasRecoveredTables = (): boolean => {
+    isRecovered ??= (ring?.number("loadedEntries") ?? 0) > 0 && store.shards.some(manifestsAdded);
+    return isRecovered;
+  };
   const load = lateImport("the tables' manager", async () => {
     const { TableManager } = await awaitInRuntime(import("./table_manager.ts"));
-    const manager = new TableManager(engine, folder, memory, fail);
+    const manager = new TableManager(engine, folder, memory, fail, hasRecoveredTables);
     await manager.files.list();
     return manager;
   });
@@ -38,7 +44,8 @@ export function tableManagerTask(
   const hasFiles = folder.path !== null &&
     readdirSync(folder.path).some((name) => name.startsWith("snapshot-table-"));
   return (): number => {
-    if (settings.state === ProcessState.READY && (hasFiles || store.shards.some(manifestsAdded))) {
+    if (settings.state !== ProcessState.READY) return SECOND_MS;
+    if (hasRecoveredTables() || hasFiles || store.shards.some(manifestsAdded)) {
       // The next second repeats a failed import.
       load().then((manager) => manager.update(), () => {}).catch(fail);
     }

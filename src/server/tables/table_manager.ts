@@ -41,6 +41,7 @@ export class TableManager implements ManagerCalls, TableHost {
     readonly folder: WorkerFolder,
     readonly memory: WorkerMemory,
     readonly fail: (error: unknown) => void,
+    hasRecoveredTables: () => boolean,
   ) {
     this.files = new TableFiles(engine, folder);
     this.#scan = new ManifestScan(engine);
@@ -48,8 +49,8 @@ export class TableManager implements ManagerCalls, TableHost {
     this.#residence = new Residence(this);
     this.#rewrites = new Rewrites(this);
     this.#scrub = new Scrub(this);
-    this.#migration = new Migration(this);
     this.#watch = new TableWatch(this, this.#rewrites);
+    this.#migration = new Migration(this, hasRecoveredTables);
   }
 
   async create(
@@ -71,8 +72,10 @@ export class TableManager implements ManagerCalls, TableHost {
     return this.files.discard(fileName);
   }
 
-  readIn(fileName: string): Promise<void> {
-    return this.#residence.readIn(fileName);
+  async readIn(fileName: string): Promise<void> {
+    // During the import at startup nobody reads, and the server should be ready sooner.
+    if (this.engine.services.settings.state !== ProcessState.READY) return;
+    await this.#residence.readIn(fileName);
   }
 
   async shareIndex(fileName: string): Promise<void> {
