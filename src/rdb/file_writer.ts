@@ -2,6 +2,7 @@
 import type { EditableFile, WriteResult } from "./collection_writer.ts";
 import { Crc64 } from "./crc64.ts";
 import { FOOTER_BYTES } from "./footer.ts";
+import { TYPE_STRING } from "./payload.ts";
 import { encodeIndex, INDEX_FIELD, type SavedIndex } from "./saved_index.ts";
 import { RdbWriter } from "./writer.ts";
 
@@ -35,6 +36,15 @@ export class RdbFileWriter {
   entry(database: number, key: Uint8Array, payload: Uint8Array, expiresAtMs: number): void {
     this.beginEntry(database, key, payload[0], expiresAtMs);
     this.append(payload, 1, payload.byteLength - FOOTER_BYTES);
+  }
+
+  /** Writes a key with a string and no expiry. */
+  string(database: number, key: Uint8Array, value: Uint8Array): void {
+    const length = new RdbWriter(HEADER_BYTES_MAX);
+    length.length(value.length);
+    this.beginEntry(database, key, TYPE_STRING, 0);
+    this.append(length.finish(0));
+    this.append(value);
   }
 
   /** Writes everything before a key's encoded value, which the caller then appends. */

@@ -36,7 +36,7 @@ export const RDB_VERSION = 10;
 const RDB_VERSION_FIELD_TIMES = 12;
 /** The maximum size of a string's payload, not counting the string. */
 export const STRING_OVERHEAD_BYTES = 32;
-const TYPE_STRING = 0;
+export const TYPE_STRING = 0;
 const REUSED_BYTES_MAX = 4096;
 
 /** The result of `readPayload()` if the checksum does not match. */

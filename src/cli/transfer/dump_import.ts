@@ -1,5 +1,6 @@
 // The import of an RDB file at startup. It runs in a worker and is loaded on demand.
 import { CommandBatch } from "./command_batch.ts";
+import { type RestoreHost, restoreTables, type RunCommands } from "./dump_tables.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
 import { DIALECT_NOTE, type LargeKey } from "./import_source.ts";
@@ -7,6 +8,8 @@ import { commandPages } from "./value_commands.ts";
 import { EXPANDS_TOO_MUCH, HARMLESS, largeKeyOf, UNREADABLE_MODULE_DATA } from "./import_target.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { SkippedKeys } from "./skipped_keys.ts";
+import { copyablePart } from "./table_selection.ts";
+import { type SpoolFile, TableSpool } from "./table_spool.ts";
 import { counted } from "../../config/counted.ts";
 import { evictionClassOf, isCacheClass } from "../../config/eviction_classes.ts";
 import { NO_EVICTION } from "../../config/eviction_policies.ts";
@@ -22,17 +25,16 @@ const EXCESS_FRACTION_MAX = 1 / 16;
 const decoder = new TextDecoder();
 
 /** The worker that imports. */
-export interface ImportHost {
+export interface ImportHost extends RestoreHost {
   readonly settings: Settings;
   readonly store: Store;
-  /** Runs commands and returns their replies in RESP2. */
-  run(commands: readonly Uint8Array[][]): Promise<Uint8Array>;
-  reportAlive(): void;
-  yieldToClients(): Promise<void>;
+  readonly run: RunCommands;
+  /** Opens the temporary file for the tables' strings. */
+  openScratchFile(): SpoolFile;
 }
 
 /**
- * Stores all keys and function libraries of the file, or returns an error, after which the server must
+ * Stores all keys, tables and function libraries of the file, or returns an error, after which the server must
  * not serve. Only values of unsupported types and unsupported search indexes are skipped, and only
  * declared caches are evicted.
  */
@@ -65,12 +67,19 @@ export async function importDump(host: ImportHost, path: string): Promise<Import
     await command("CLIENT", "REPLAY", "ON");
     const progress = new ProgressLine(reportAlive);
     const source = openFile(path, { matches: null, database: null, replaces: true }, progress);
+    using tables = new TableSpool(host.openScratchFile);
+    const withoutTables = (batch: CommandBatch, database: number): CommandBatch =>
+      tables.takeFrom(copyablePart(batch, database, skipped), database);
     try {
       await source.transfer(async (batch, database) => {
         await command("SELECT", String(database));
-        keys += await (batch instanceof CommandBatch ? run(batch) : storeLarge(host, batch));
+        keys +=
+          await (batch instanceof CommandBatch
+            ? run(withoutTables(batch, database))
+            : storeLarge(host, batch));
         await yieldToClients();
       });
+      keys += await restoreTables(host, tables, skipped);
       const { codes, indexes = [], unreadable = [] } = await source.definitions();
       for (const code of codes) await command("FUNCTION", "LOAD", code);
       for (const { database, commands } of indexes) {

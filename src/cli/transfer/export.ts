@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { Command, Option } from "commander";
 import { counted } from "../../config/counted.ts";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
+import { isTableKey } from "../../config/table_prefix.ts";
 import { CollectionWriter } from "../../rdb/collection_writer.ts";
 import {
   type ConversionListener,
@@ -22,6 +23,7 @@ import { ProgressLine } from "./progress_line.ts";
 import type { KeyConsumer, SourceReader } from "./server_source.ts";
 import { findSourceNodes, singleNode } from "./source_nodes.ts";
 import { stringIn, TableInventory } from "./table_inventory.ts";
+import { isCopyable } from "./table_selection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { addTransferOptions, type TransferOptions } from "./transfer_options.ts";
 
@@ -112,6 +114,8 @@ export async function exportTo(
     },
   });
   const take: KeyConsumer = (key, dumped, expiresAtMs, database) => {
+    if (source.options.skip?.includes("tables") && isTableKey(key, 0, key.length)) return;
+    if (!isCopyable(key, () => stringIn(dumped), database, skipped)) return;
     const payload = payloadFor(format, dumped, listenerFor(key, database));
     if (payload === null) return skipped.add(unsupported, decoder.decode(key), database);
     writer.entry(database, key, payload, expiresAtMs);
@@ -154,8 +158,10 @@ export async function exportTo(
   }
   await source.verify();
   // One point in time has each table as it is, and a damaged one must not prevent the export.
-  if (!isOneNode && (source.sources.length > 1 || source.hasScanned)) {
-    tables.requireWhole(keyMatcher(source.options.match));
+  const matches = keyMatcher(source.options.match);
+  if (!isOneNode && (source.sources.length > 1 || source.hasScanned)) tables.requireWhole(matches);
+  for (const { name, flaw } of isOneNode ? [] : tables.partialTables(matches)) {
+    output.warn(`the table '${name}' is damaged, and its copy ${flaw}`);
   }
   // A file of one point in time is a complete backup, whatever was evicted before or after.
   if (source.loss !== null && source.hasScanned) output.warn(source.loss.message);

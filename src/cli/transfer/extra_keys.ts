@@ -1,17 +1,20 @@
 // The second pass of `mayfly import --verify`: finds the keys that only the target has.
 import { latin1, latin1Bytes } from "../../bytes/latin1.ts";
 import { slotOf } from "../../bytes/slots.ts";
+import { isTableKey } from "../../config/table_prefix.ts";
 import { RdbFileReader } from "../../rdb/file_reader.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { ERROR } from "../client/reply_reader.ts";
 import { ClusterMap } from "./cluster_map.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { addCommand } from "./import_commands.ts";
+import type { LiveOptions } from "./live_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { RetryingConnection } from "./retrying_connection.ts";
-import { NO_DATABASE, ServerSource, type SourceFilter } from "./server_source.ts";
+import { NO_DATABASE, ServerSource } from "./server_source.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
 import { findSourceNodes } from "./source_nodes.ts";
+import { isTablePart } from "./table_inventory.ts";
 
 /** The memory for the names that are looked up together. Each lookup in a file reads all of it. */
 const SERVER_LOOKUP_BYTES = 1 << 20, FILE_LOOKUP_BYTES = 1 << 26;
@@ -25,15 +28,18 @@ const NO_KEY = -2, NO_TTL = -1;
 export async function findExtraKeys(
   source: Endpoint | string,
   target: Endpoint,
-  choice: SourceFilter & { readonly toleranceMs: number },
+  choice: LiveOptions & { readonly toleranceMs: number },
   found: SkippedKeys,
   line: ProgressLine,
 ): Promise<void> {
   const { nodes, verify } = await findSourceNodes(target), names = new Set<string>();
   const isFile = typeof source === "string";
+  // A table's manifest stands for all its keys, which differ by the server.
+  const filter = (key: Uint8Array): boolean =>
+    choice.skip?.includes("tables") ? !isTableKey(key, 0, key.length) : !isTablePart(key);
   let count = 0, bytes = 0;
   for (const node of nodes) {
-    using scan = new ServerSource(node, choice);
+    using scan = new ServerSource(node, { ...choice, filter });
     const reader = await scan.reader(), { keys } = reader;
     for (let database = await reader.find(), next; database !== null; database = next) {
       for (let i = 0; i < keys.count; i++, count++) {

@@ -15,6 +15,7 @@
 // waits until it times out or is aborted.
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
+import { CommandBatch } from "./command_batch.ts";
 import { FileSource } from "./file_source.ts";
 import { type FollowedPrimary, keepsData, type Position } from "./followed_primary.ts";
 import { DIALECT_NOTE } from "./import_source.ts";
@@ -24,6 +25,7 @@ import { Replayer } from "./replayer.ts";
 import { type History, IS_TEMPORARY, ReplicationLink } from "./replication_link.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { copyablePart } from "./table_selection.ts";
 import { withAbsoluteTtl } from "./write_times.ts";
 
 export const POLL_MS = 200;
@@ -329,7 +331,13 @@ export class Follower implements Disposable {
       // Wait for all transfers even if one fails, so that none is in flight during the next
       // snapshot.
       const results = await Promise.allSettled(
-        targets.map((each) => source.transfer((batch, database) => each.store(batch, database))),
+        targets.map((each) => source.transfer((batch, database) => {
+          const isBatch = batch instanceof CommandBatch;
+          return each.store(
+            isBatch ? copyablePart(batch, database, this.skipped) : batch,
+            database,
+          );
+        })),
       );
       for (const result of results) if (result.status === "rejected") throw result.reason;
       await storeDefinitions(source.definitions(), targets[0], true, tally);

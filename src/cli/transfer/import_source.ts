@@ -10,6 +10,7 @@ export const EXPORTED_PARTS = [
   "indexes",
   "point-in-time",
   "stray-keys",
+  "tables",
 ] as const;
 export const SKIPPED_PARTS = [...EXPORTED_PARTS, "existing", "truncated"] as const;
 export type SkippedPart = typeof SKIPPED_PARTS[number];

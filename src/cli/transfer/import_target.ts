@@ -37,7 +37,7 @@ export const EXPANDS_TOO_MUCH = "decompresses to more than";
 export const HARMLESS = /No such message|no permissions to run the '(?:multi|exec)'/;
 export const NO_SUCH_DATABASE = `the target has only the databases 0 to ${DATABASE_MAX}`;
 export const UNREADABLE_MODULE_DATA = "the data of these module types is not supported";
-const EXISTS = "it already exists (pass --replace, or --skip existing)";
+export const EXISTS = "it already exists (pass --replace, or --skip existing)";
 const INDEX_EXISTS = "the index already exists (drop it, or pass --skip existing)";
 
 /** Returns true if the caller will send the entry again, so that its error is not counted. */
@@ -73,6 +73,8 @@ export async function storeDefinitions(
 
 export class ImportTally {
   stored = 0;
+  /** Tables restored as files, or found equal by `--verify`. */
+  tables = 0;
   /** Function libraries loaded. */
   libraries = 0;
   /** Search indexes created. */

@@ -15,6 +15,7 @@ import { replayOf } from "./logged_commands.ts";
 import { isLong, splitCommand } from "./long_commands.ts";
 import { DATABASE_MAX } from "./server_source.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
+import { isCopyable, stringStoredBy } from "./table_selection.ts";
 
 const SCAN_COUNT = "1000";
 const NEEDS_NO_DATABASE = /^(?:FLUSHALL|SWAPDB|FUNCTION|SCRIPT|S?PUBLISH|CLIENT)$/;
@@ -47,6 +48,9 @@ export class Replayer extends Connection {
       if (name !== "SELECT") this.#skip(NO_SUCH_DATABASE, words);
       return;
     }
+    const key = words[1];
+    const read = (): Uint8Array | null => stringStoredBy(words);
+    if (key instanceof Uint8Array && !isCopyable(key, read, 0, this.failed)) return;
     this.hasIndexes ||= replay.words[0] === "FT.CREATE" || name === "FT.CREATE";
     const pieces = isLong(words) ? splitCommand(name, words) : null;
     if (pieces !== null) pieces.reduce(addCommand, this.#batch);

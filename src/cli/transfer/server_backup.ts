@@ -6,7 +6,7 @@ import type { SavedIndex } from "../../rdb/saved_index.ts";
 import { indexesOf } from "../../rdb/search_indexes.ts";
 import { askOnce, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { type FileImportOptions, FileSource, isSelected, type KeyChoice } from "./file_source.ts";
-import type { LargeKey } from "./import_source.ts";
+import type { LargeKey, SkippedPart } from "./import_source.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { ReplicationLink } from "./replication_link.ts";
 import { RetryingConnection } from "./retrying_connection.ts";
@@ -35,7 +35,7 @@ export class ServerBackup implements Disposable {
   /** Receives the file and validates all of it. Throws if it is refused, cut or unreadable. */
   static async receive(
     source: ServerSource,
-    { database, match }: SourceFilter,
+    { database, match, skip }: SourceFilter & { readonly skip?: readonly SkippedPart[] },
     { folder, line, warn }: Reception,
   ): Promise<ServerBackup> {
     const { node } = source;
@@ -48,6 +48,7 @@ export class ServerBackup implements Disposable {
     using link = new ReplicationLink(node);
     // Only mayfly takes these options, so the readers of the file select the keys again.
     const selectsKeys = await link.offer(options);
+    if (selectsKeys && skip?.includes("tables")) await link.offer(["rdb-skip", "tables"]);
     const spool = new Spool(folder);
     try {
       if (!selectsKeys && await isEarlyMayfly(node)) {

@@ -1,4 +1,4 @@
-// Keeps an import from leaving a part of a table in service. It holds the manifests back until all
+// Keeps an import of strings from leaving a part of a table in service. It holds the manifests back until all
 // other keys are stored, and then stores those of the whole tables.
 import { isTableKey } from "../../config/table_prefix.ts";
 import { TABLES_LEVEL } from "../../process/format_levels.ts";
@@ -7,10 +7,10 @@ import { askOnce, type Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
 import type { KeyChoice } from "./file_source.ts";
 import { addCommand } from "./import_commands.ts";
-import type { LargeKey, StoreBatch } from "./import_source.ts";
-import { textOf } from "./log_reader.ts";
+import type { StoreBatch } from "./import_source.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
-import { manifestNameOf, stringIn, TableInventory } from "./table_inventory.ts";
+import { manifestNameOf, TableInventory } from "./table_inventory.ts";
+import { stringStoredBy } from "./table_selection.ts";
 
 const LOW_LEVEL = `tables need format level ${TABLES_LEVEL}: upgrade every node of the target, ` +
   `and run mayfly cluster set-format ${TABLES_LEVEL}`;
@@ -43,10 +43,8 @@ export class TableGate {
   }
 
   /** Returns the part of a batch that may be stored now. */
-  async filter(batch: CommandBatch | LargeKey, database: number): Promise<CommandBatch | LargeKey> {
-    if (!(batch instanceof CommandBatch)) return batch;
+  async filter(batch: CommandBatch, database: number): Promise<CommandBatch> {
     const keys = Array.from({ length: batch.count }, (_, entry) => batch.keyOf(entry));
-    if (!keys.some((key) => isTableKey(key, 0, key.length))) return batch;
     this.#allowsTables ??= allowTables(this.#primaries);
     const allowsTables = await this.#allowsTables;
     const rest = new CommandBatch();
@@ -55,7 +53,7 @@ export class TableGate {
         this.#skipped.add(LOW_LEVEL, batch.keyTextOf(entry), database);
         continue;
       }
-      this.#inventory.add(database, key, () => valueOf(batch.commands(entry)[0]));
+      this.#inventory.add(database, key, () => stringStoredBy(batch.commands(entry)[0]));
       const name = manifestNameOf(key);
       if (name === null) rest.copyEntry(batch, entry);
       else {
@@ -90,9 +88,4 @@ async function allowTables(primaries: readonly Endpoint[]): Promise<boolean> {
     if (Number(/^cluster_format_level:(\d+)/m.exec(`${info}`)?.[1]) < TABLES_LEVEL) return false;
   }
   return true;
-}
-
-/** Returns the string that a SET or a RESTORE stores, or null. */
-function valueOf([command, _key, value, payload]: readonly Uint8Array[]): Uint8Array | null {
-  return textOf(command) === "SET" ? value : stringIn(payload);
 }

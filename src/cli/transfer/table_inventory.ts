@@ -7,11 +7,17 @@ import { grown } from "../../bytes/grown_array.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
 import { readPayload } from "../../rdb/payload.ts";
-import { type Manifest, PAGES_MAX, parseManifest } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { pagePrefix, parseTableKey, schemaKey, type TableKey } from "../../tables/table_keys.ts";
+import { type Manifest, manifestIn, PAGES_MAX } from "../../tables/manifest.ts";
+import {
+  isErasedKey,
+  pagePrefix,
+  parseTableKey,
+  schemaKey,
+  type TableKey,
+} from "../../tables/table_keys.ts";
 
-const UNPACKED_BYTES_MAX = 2 ** 20;
+/** The longest page. */
+const UNPACKED_BYTES_MAX = 2 ** 28;
 const encoder = new TextEncoder();
 
 /** Selects the keys that the copy is meant to have. Null selects all. */
@@ -45,7 +51,13 @@ export function manifestNameOf(key: Uint8Array): string | null {
   return id === undefined ? name : null;
 }
 
-/** Returns the short string in a DUMP payload, or null. */
+/** Whether a key belongs to a table, and is not its manifest. */
+export function isTablePart(key: Uint8Array): boolean {
+  return isTableKey(key, 0, key.length) &&
+    (partsOf(key)?.id !== undefined || isErasedKey(latin1(key)));
+}
+
+/** Returns the string in a DUMP payload, or null. */
 export function stringIn(payload: Uint8Array): Uint8Array | null {
   const value = readPayload(payload, UNPACKED_BYTES_MAX);
   return value instanceof Uint8Array ? value : null;
@@ -119,17 +131,8 @@ export class TableInventory {
   }
 }
 
-function partsOf(key: Uint8Array): TableKey | null {
+export function partsOf(key: Uint8Array): TableKey | null {
   return isTableKey(key, 0, key.length) ? parseTableKey(latin1(key)) : null;
-}
-
-function manifestIn(bytes: Uint8Array | null, name: string): Manifest | null {
-  try {
-    return bytes && parseManifest(bytes, name);
-  } catch (error) {
-    TableError.from(error);
-    return null;
-  }
 }
 
 function versionOf({ versions }: TableKeys, id: string): VersionKeys {

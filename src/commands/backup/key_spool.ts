@@ -11,7 +11,10 @@
 // earlier passes. So the passes are converted from last to first, with one bit per stripe.
 import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { slotOf } from "../../bytes/slots.ts";
+import { isTableKey } from "../../config/table_prefix.ts";
 import type { RdbFileWriter } from "../../rdb/file_writer.ts";
+import { TYPE_STRING } from "../../rdb/payload.ts";
+import { RdbReader } from "../../rdb/reader.ts";
 import type { SavedIndex } from "../../rdb/saved_index.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import type { Work } from "../../runtime/pacing.ts";
@@ -51,6 +54,13 @@ export interface ServerState {
   readonly libraries: readonly Uint8Array[];
   readonly indexes: readonly SavedIndex[];
 }
+
+/** Returns whether it takes a key in place of the file. `read` returns null unless that has a string. */
+export type KeyDiversion = (
+  database: number,
+  key: Uint8Array,
+  read: () => Uint8Array | null,
+) => boolean;
 
 export class KeySpool implements Disposable {
   /** Takes the value of the key that was begun last. */
@@ -125,8 +135,8 @@ export class KeySpool implements Disposable {
     else this.#flush();
   }
 
-  /** Writes the last version of each key. Call it after `finish()`. */
-  *writeKeys(to: RdbFileWriter, state: ServerState): Work {
+  /** Writes the last version of each key, unless it is a table's and `divert` takes it. Call it after `finish()`. */
+  *writeKeys(to: RdbFileWriter, state: ServerState, divert: KeyDiversion): Work {
     const replaced = new StripeSet();
     const ends = this.#passEnds;
     for (let pass = ends.length - 1; pass > 0; pass--) {
@@ -136,7 +146,7 @@ export class KeySpool implements Disposable {
         if (first >>> 24 === STRIPE_END) {
           replaced.add(stripeOfHash(first));
           at += STRIPE_END_BYTES;
-        } else at = yield* this.#writeKey(at, to, state, replaced.has(stripeOfHash(first)));
+        } else at = yield* this.#writeKey(at, to, state, divert, replaced.has(stripeOfHash(first)));
       }
     }
   }
@@ -146,7 +156,13 @@ export class KeySpool implements Disposable {
   }
 
   /** Writes the key of the record at `at` if it is current. Returns the end of the record. */
-  *#writeKey(at: number, to: RdbFileWriter, state: ServerState, isReplaced: boolean): Work<number> {
+  *#writeKey(
+    at: number,
+    to: RdbFileWriter,
+    state: ServerState,
+    divert: KeyDiversion,
+    isReplaced: boolean,
+  ): Work<number> {
     const start = this.#load(at, HEADER_BYTES);
     const view = this.#windowView;
     const database = state.databases.get(view.getUint8(start + DATABASE_AT));
@@ -158,9 +174,15 @@ export class KeySpool implements Disposable {
       return end;
     }
     const keyStart = this.#load(at + HEADER_BYTES, keyBytes + 1);
-    const key = this.#window.subarray(keyStart, keyStart + keyBytes);
+    let key = this.#window.subarray(keyStart, keyStart + keyBytes);
+    const type = this.#window[keyStart + keyBytes];
     if (state.slots?.[slotOf(key)] === 0) return end;
-    to.beginEntry(database.number, key, this.#window[keyStart + keyBytes], expiresAtMs);
+    if (isTableKey(key, 0, keyBytes)) {
+      // Reading the value may move the window.
+      key = key.slice();
+      if (divert(database.number, key, () => this.#stringAt(valueAt, end))) return end;
+    }
+    to.beginEntry(database.number, key, type, expiresAtMs);
     for (let next = valueAt + 1; next < end; next += CHUNK_BYTES) {
       if (next > valueAt + 1) yield null;
       const count = Math.min(CHUNK_BYTES, end - next);
@@ -168,6 +190,14 @@ export class KeySpool implements Disposable {
       to.append(this.#window, from, from + count);
     }
     return end;
+  }
+
+  /** Returns the value `[at, end)` if it is a string. It is valid until the next read. */
+  #stringAt(at: number, end: number): Uint8Array | null {
+    const typeAt = this.#load(at, 1);
+    if (this.#window[typeAt] !== TYPE_STRING) return null;
+    const start = this.#load(at, end - at);
+    return new RdbReader(this.#windowView, start + 1, start + end - at, Infinity).string();
   }
 
   /** Brings `count` bytes from offset `at` into the window, and returns their offset there. */

@@ -8,12 +8,15 @@
 // A large value that changes while it is being read would never be complete. Its stripe is read
 // only in that last pause, which takes correspondingly longer.
 import { globMatches } from "../../bytes/glob.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { isTableKey } from "../../config/table_prefix.ts";
 import { DATABASE_COUNT } from "../../limits.ts";
 import type { SavedIndex } from "../../rdb/saved_index.ts";
 import { runNow, runSlice, type WaitingWork } from "../../runtime/pacing.ts";
 import { decodeDefinition } from "../../search/definition.ts";
 import { commandsOf } from "../../search/definition_commands.ts";
 import { type KeyRange, record, type Shard, type Store, stripeOfHash } from "../../store/store.ts";
+import { isErasedKey } from "../../tables/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
 import type { KeySpool, ServerState } from "./key_spool.ts";
@@ -31,6 +34,7 @@ export interface KeySelection {
   readonly pattern: Uint8Array | null;
   /** Selects only the search indexes of the databases. */
   readonly omitsKeys?: true;
+  readonly omitsTables?: true;
 }
 
 export const ALL_KEYS: KeySelection = {
@@ -169,10 +173,14 @@ export class PointInTimeCopy {
 
   #isSelected(shard: Shard, ref: number): boolean {
     if (!this.#scanned.has(record.databaseOf(shard, ref))) return false;
-    const { pattern } = this.#selection;
+    const { pattern, omitsTables } = this.#selection;
     const start = record.keyStartOf(shard, ref);
     const end = start + record.keyBytesOf(shard, ref);
-    return pattern === null || globMatches(pattern, shard.u8, false, start, end);
+    const isOfTable = isTableKey(shard.u8, start, end);
+    if (isOfTable && omitsTables) return false;
+    if (pattern === null || globMatches(pattern, shard.u8, false, start, end)) return true;
+    // A table whose manifest matches must not get its erased rows back.
+    return isOfTable && isErasedKey(latin1(shard.u8.subarray(start, end)));
   }
 
   *#copyLongKeys(): WaitingWork {

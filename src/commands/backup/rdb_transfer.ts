@@ -3,13 +3,15 @@
 //   an empty line each second, until the copy is complete | $EOF:mark CRLF | the file | mark
 import { ProcessState } from "../../config/settings.ts";
 import { RdbFileWriter } from "../../rdb/file_writer.ts";
-import { runSlice } from "../../runtime/pacing.ts";
+import { runPaced, type WaitingWork } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import type { Session } from "../../session.ts";
 import { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
+import { askManager } from "../tables/manager_requests.ts";
 import { KeySpool, type ServerState } from "./key_spool.ts";
 import { ALL_KEYS, type KeySelection, PointInTimeCopy } from "./point_in_time_copy.ts";
+import { TableStrings } from "./table_strings.ts";
 
 const UNSENT_BYTES_MAX = 1 << 20;
 const POLL_MS = 2;
@@ -39,6 +41,7 @@ export class RdbTransfer {
     const keepalive = setInterval(() => this.#push(encoder.encode("\n")), KEEPALIVE_MS);
     try {
       await previous;
+      await using _files = await this.#holdTableFiles();
       using spool = new KeySpool(await services.prepareScratchFile!());
       const state = await this.#copy(spool, { ...ALL_KEYS, ...selection });
       clearInterval(keepalive);
@@ -50,6 +53,14 @@ export class RdbTransfer {
     } finally {
       clearInterval(keepalive);
     }
+  }
+
+  /** Keeps the files that the manifests name at the point in time, whatever happens to their tables. */
+  async #holdTableFiles(): Promise<AsyncDisposable | null> {
+    const { services } = this.#context;
+    if (services.cluster !== null) return null;
+    await askManager(services, "hold");
+    return { [Symbol.asyncDispose]: () => askManager(services, "release") };
   }
 
   /** Fills the spool. Returns null if the client has disconnected. */
@@ -91,7 +102,6 @@ export class RdbTransfer {
   }
 
   async #sendFile(spool: KeySpool, state: ServerState): Promise<void> {
-    const session = this.#session;
     const mark = crypto.getRandomValues(new Uint8Array(20)).toHex();
     spool.finish();
     this.#hasBegunFile = true;
@@ -99,15 +109,30 @@ export class RdbTransfer {
     const writer = new RdbFileWriter((bytes) => this.#push(bytes.slice()));
     for (const code of state.libraries) writer.library(code);
     for (const index of state.indexes) writer.index(index);
-    for (const work = spool.writeKeys(writer, state); !runSlice(work, SLICE_MS).done;) {
-      await this.#context.services.yieldToClients();
-      while (session.bufferedBytes().output > UNSENT_BYTES_MAX && !session.isClosing) {
-        await sleep(POLL_MS);
-      }
-      if (session.isClosing) return;
-    }
+    const isComplete = await runPaced(this.#writeKeys(spool, writer, state), {
+      sliceMs: SLICE_MS,
+      pause: () => this.#awaitClient(),
+      isCancelled: () => this.#session.isClosing,
+    });
+    if (isComplete === undefined) return;
     writer.finish();
     this.#push(encoder.encode(mark));
+  }
+
+  *#writeKeys(spool: KeySpool, writer: RdbFileWriter, state: ServerState): WaitingWork<true> {
+    const tables = new TableStrings(this.#context.services, writer);
+    yield* spool.writeKeys(writer, state, tables.take.bind(tables));
+    yield* tables.write();
+    return true;
+  }
+
+  /** Serves other clients, at least until this one has read most of what was sent. */
+  async #awaitClient(): Promise<void> {
+    const session = this.#session;
+    await this.#context.services.yieldToClients();
+    while (session.bufferedBytes().output > UNSENT_BYTES_MAX && !session.isClosing) {
+      await sleep(POLL_MS);
+    }
   }
 
   #push(bytes: Uint8Array): void {

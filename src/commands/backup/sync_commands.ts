@@ -41,6 +41,9 @@ function replconf(c: CommandContext): void {
     } else if (option === "rdb-match") {
       // As in KEYS, a lone star also matches the empty key.
       declare({ pattern: c.argIs(i + 1, "*") ? null : c.argBytes(i + 1).slice() });
+    } else if (option === "rdb-skip") {
+      if (!c.argIs(i + 1, "TABLES")) return c.reply.error(SYNTAX);
+      declare({ omitsTables: true });
     } else if (option === "rdb-database") {
       const number = readDatabase(c, i + 1);
       if (number < 0) return;

@@ -121,7 +121,7 @@ class Backup {
     const chunks: Uint8Array[] = [];
     const writer = new RdbFileWriter((bytes) => chunks.push(bytes.slice()));
     spool.finish();
-    runNow(spool.writeKeys(writer, this.state));
+    runNow(spool.writeKeys(writer, this.state, () => false));
     writer.finish();
     return readFile(Buffer.concat(chunks), this.server.path.clock.nowMs);
   }

@@ -1,0 +1,133 @@
+// Writes the tables that have files to an RDB file as strings, which is the form that Redis and a
+// cluster can hold. The manifests and the erased IDs are those of the backup's point in time.
+import { latin1 } from "../../bytes/latin1.ts";
+import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
+import { counted } from "../../config/counted.ts";
+import type { RdbFileWriter } from "../../rdb/file_writer.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
+import { ErasedKeys } from "../../tables/erased_keys.ts";
+import { fileNameOf } from "../../tables/file_format.ts";
+import { readDescription, readIndex } from "../../tables/file_reading.ts";
+import {
+  hasFiles,
+  type Manifest,
+  manifestBytes,
+  manifestIn,
+  type Version,
+} from "../../tables/manifest.ts";
+import { encodeDirectory } from "../../tables/page_directory.ts";
+import type { StringSchema } from "../../tables/schema.ts";
+import { STRINGS_FORMAT } from "../../tables/stored_json.ts";
+import { SurvivingPages } from "../../tables/surviving_pages.ts";
+import { TableError } from "../../tables/table_error.ts";
+import {
+  erasedKey,
+  isErasedKey,
+  manifestKey,
+  pagePrefix,
+  parseTableKey,
+  schemaKey,
+} from "../../tables/table_keys.ts";
+import type { Services } from "../services.ts";
+import { tableLogLine } from "../tables/table_log.ts";
+
+/** It stands for a damaged page, whose reads then fail in the restored table too. */
+const DAMAGED_PAGE = new Uint8Array(0);
+const encoder = new TextEncoder();
+
+interface FileTable {
+  readonly database: number;
+  readonly name: string;
+  readonly manifest: Manifest;
+}
+
+export class TableStrings {
+  readonly #tables: FileTable[] = [];
+  /** By the database's number and the key. */
+  readonly #erasureLogs = new Map<string, Uint8Array>();
+
+  constructor(readonly services: Services, readonly to: RdbFileWriter) {}
+
+  /** Takes a key of a table. Returns whether it keeps the key out of the file, because the table has files. */
+  take(database: number, key: Uint8Array, read: () => Uint8Array | null): boolean {
+    const text = latin1(key);
+    if (isErasedKey(text)) {
+      const log = read();
+      if (log !== null) this.#erasureLogs.set(`${database} ${text}`, log.slice());
+      return true;
+    }
+    const { name, id } = parseTableKey(text) ?? {};
+    const manifest = name === undefined || id !== undefined ? null : manifestIn(read(), name);
+    if (manifest === null || !hasFiles(manifest)) return false;
+    if (manifest.versions.length > 0) this.#tables.push({ database, name: name!, manifest });
+    return true;
+  }
+
+  /** Writes the tables that it has taken. Their files must still exist. */
+  *write(): WaitingWork {
+    for (const table of this.#tables) {
+      const { database, name, manifest } = table;
+      const versions: Version[] = [];
+      for (const version of manifest.versions) {
+        try {
+          versions.push(yield* this.#writeVersion(table, version));
+        } catch (error) {
+          const { message } = TableError.from(error);
+          this.#warn(table, `the backup lacks version ${version.number}: ${message}`);
+          // A restore then reports the table, instead of leaving it without a served version.
+          if (version.number === manifest.served) versions.push(version);
+        }
+      }
+      const strings = { ...manifest, format: STRINGS_FORMAT, versions, claim: null };
+      this.to.string(database, encoder.encode(manifestKey(name)), manifestBytes(strings));
+    }
+  }
+
+  /** Returns the version as the manifest of strings has it. Their keys have its seed as their ID. */
+  *#writeVersion(table: FileTable, version: Version): WaitingWork<Version> {
+    const { database, name } = table;
+    const log = this.#erasureLogs.get(`${database} ${erasedKey(name)}`);
+    const erased = new ErasedKeys().follow(log === undefined ? null : new FlatBytes(log), version);
+    using file = this.services.tableFolder.open(fileNameOf(name, version.id));
+    const footer = yield* readDescription(file);
+    const index = yield* readIndex(file, footer);
+    const pages = new SurvivingPages(file, footer, index, erased);
+    const { schema: { keys, columns, live }, seed: id, rowCount } = pages.contents;
+    const prefix = pagePrefix(name, id);
+    let bytes = 0;
+    let damagedCount = 0;
+    while (!pages.isDone) {
+      const key = encoder.encode(prefix + pages.number);
+      const page = (yield* pages.next()) ?? DAMAGED_PAGE;
+      this.to.string(database, key, page);
+      bytes += page.length;
+      if (page === DAMAGED_PAGE) damagedCount++;
+      yield null;
+    }
+    const directory = encodeDirectory({ ...footer, firstSlices: index.firstSlices });
+    const schema: StringSchema = {
+      format: STRINGS_FORMAT,
+      ...directory,
+      keys,
+      columns,
+      ...live && { live },
+    };
+    this.to.string(
+      database,
+      encoder.encode(schemaKey(name, id)),
+      encoder.encode(JSON.stringify(schema)),
+    );
+    const { number, state, loadedAtMs, pageCount } = version;
+    if (damagedCount > 0) {
+      this.#warn(
+        table,
+        `the backup has ${counted(damagedCount, "damaged page")} of version ${number}`,
+      );
+    }
+    return { number, id, state, loadedAtMs, rowCount, pageCount, bytes };
+  }
+
+  #warn({ name, database }: FileTable, text: string): void {
+    this.services.log("warning", tableLogLine(name, database, text));
+  }
+}
