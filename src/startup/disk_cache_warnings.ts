@@ -37,7 +37,9 @@ export function placeOf({ isPersistent, dataDir }: Config, path: string): CacheP
   try {
     const { dev, blocks, size } = Deno.statSync(path);
     const walSpaceBytes = isPersistent && Deno.statSync(dataDir).dev === dev
-      ? [...Deno.readDirSync(dataDir)].filter(({ name }) => /^(?:wal|snapshot)-/.test(name))
+      ? [...Deno.readDirSync(dataDir)].filter(({ name }) =>
+        /^(?:wal|snapshot)-(?!table-)/.test(name)
+      )
         .reduce(
           (sum, { name }) => sum + Deno.statSync(`${dataDir}/${name}`).size,
           diskSpaceOf(path).freeBytes,

@@ -1,4 +1,5 @@
 // Shared parts of the WAL tools: locking a data directory, exit codes and progress reports.
+import { parseFileName } from "../../tables/file_format.ts";
 import { DirectoryDisk, lockDirectory } from "../../wal/disk/disk.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 
@@ -11,6 +12,7 @@ export interface LockedDirectory extends Disposable {
   /** File names, sorted. Only the last snapshot is used. */
   readonly snapshots: readonly string[];
   readonly segments: readonly string[];
+  readonly tableFiles: readonly string[];
 }
 
 /** Locks a stopped server's data directory. Throws if it is in use or has no WAL or snapshot. */
@@ -19,7 +21,10 @@ export function openStopped(path: string): LockedDirectory {
   const directory = lockedForReading(path), names = directory.disk.list().sort();
   const snapshots = names.filter((name) => sequenceOfName(name, "snapshot") !== null);
   const segments = names.filter((name) => sequenceOfName(name, "wal") !== null);
-  if (snapshots.length + segments.length > 0) return { ...directory, snapshots, segments };
+  const tableFiles = names.filter((name) => parseFileName(name) !== null);
+  if (snapshots.length + segments.length > 0) {
+    return { ...directory, snapshots, segments, tableFiles };
+  }
   directory[Symbol.dispose]();
   throw new Error(`${path} contains no WAL or snapshot files`);
 }
@@ -31,7 +36,7 @@ export function openEmpty(path: string): LockedDirectory {
   // Check before locking, which would create a file in an unrelated directory.
   if (stat !== null) requireEmpty(path);
   const directory = locked(path);
-  return { ...directory, snapshots: [], segments: [] };
+  return { ...directory, snapshots: [], segments: [], tableFiles: [] };
 }
 
 function requireEmpty(path: string): void {
@@ -74,10 +79,12 @@ function statOf(path: string): Deno.FileInfo | null {
   }
 }
 
-/** Returns the total size of the files. */
-export function bytesOf({ disk, snapshots, segments }: LockedDirectory): number {
-  return [...snapshots, ...segments]
-    .reduce((bytes, name) => bytes + Deno.statSync(`${disk.path}/${name}`).size, 0);
+/** Returns the total size of the named files, or else of the snapshots and the WAL. */
+export function bytesOf(
+  { disk, snapshots, segments }: LockedDirectory,
+  names: readonly string[] = [...snapshots, ...segments],
+): number {
+  return names.reduce((bytes, name) => bytes + Deno.statSync(`${disk.path}/${name}`).size, 0);
 }
 
 const PROGRESS_MS = 200;

@@ -6,14 +6,18 @@ import { recover } from "../../wal/recovery/recovery.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import { byteProgress, bytesOf, EXIT_CORRUPT, EXIT_TORN, openStopped } from "./directory.ts";
+import { TABLE_FILES } from "./table_files.ts";
 import { tornText } from "./verify.ts";
 
 const FLUSH_CHARS = 65_536;
 
 /** Prints all effects up to the first corruption. Fails on a torn write or corruption. */
-export function walDump(path: string, { progress }: ToolOutput): void {
+export function walDump(path: string, { progress, warn }: ToolOutput): void {
   using directory = openStopped(path);
-  const { disk, snapshots } = directory;
+  const { disk, snapshots, tableFiles } = directory;
+  if (tableFiles.length > 0) {
+    warn(`the dump names the tables' files, but lacks their rows: keep ${path}/${TABLE_FILES}`);
+  }
   const from = snapshots.length === 0 ? 0 : sequenceOfName(snapshots.at(-1)!, "snapshot")!;
   const allBytes = bytesOf(directory);
   // If the output goes to the terminal, the output itself shows the progress.

@@ -11,6 +11,7 @@ import { KIND_AT } from "../../wal/record.ts";
 import { DirectoryWriter, type DirectoryWritten } from "../../wal/files/directory_writer.ts";
 import { readEffectLine } from "../../wal/text/effect_lines.ts";
 import { EffectWriter } from "../../wal/encoding/effect_writer.ts";
+import { NamedFiles, TABLE_FILES } from "./table_files.ts";
 import { LineError, textLines } from "./text_lines.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { byteProgress, openEmpty } from "./directory.ts";
@@ -41,9 +42,10 @@ export function walLoad(source: string, path: string, output: ToolOutput): void 
     using directory = openEmpty(path);
     const serverId = crypto.getRandomValues(new Uint8Array(16));
     const writer = new DirectoryWriter({ disk: directory.disk, serverId });
+    const loader = new LineLoader(writer);
     let written: DirectoryWritten;
     try {
-      new LineLoader(writer).run((into) => file.readSync(into), progress);
+      loader.run((into) => file.readSync(into), progress);
       written = writer.finish();
     } catch (error) {
       writer.abandon();
@@ -58,6 +60,12 @@ export function walLoad(source: string, path: string, output: ToolOutput): void 
     output.print(
       `${path}: ${counted(files.length, "file")}, ${log}, next sequence ${nextSequence}\n`,
     );
+    if (loader.named.files.length > 0) {
+      output.warn(
+        `${path} lacks the rows of its tables: before you start a server on it, copy ` +
+          `${TABLE_FILES} into it from the directory that was dumped`,
+      );
+    }
   } finally {
     if (file !== Deno.stdin) file.close();
   }
@@ -76,6 +84,7 @@ function openSource(path: string): Deno.FsFile {
 
 /** Combines lines with the same sequence number into a WAL record. Renumbers to close gaps. */
 class LineLoader {
+  readonly named: NamedFiles = new NamedFiles();
   readonly #writer: DirectoryWriter;
   #effects = new EffectWriter(65_536);
   /** The sequence number of the buffered effects, or 0 for those of the snapshot. */
@@ -120,6 +129,7 @@ class LineLoader {
     const effects = this.#effects;
     if (effects.length === 0) return;
     const bytes = effects.bytes.subarray(0, effects.length);
+    this.named.follow(effects.bytes, 0, effects.length);
     if (this.#sequence === 0) this.#writer.snapshotRecord(bytes);
     else this.#writer.record(bytes);
     effects.length = 0;

@@ -2,8 +2,11 @@
 //
 // A corrupt snapshot is copied up to the corruption, and the WAL is still copied after it, so some
 // keys may be missing. A corrupt WAL ends at the corruption, because later records would give wrong
-// results without the ones before them.
+// results without the ones before them. The tables' files are copied as they are, because a damaged
+// page fails only its own reads.
 import { counted } from "../../config/counted.ts";
+import { parseFileName } from "../../tables/file_format.ts";
+import type { Disk } from "../../wal/disk/disk_interface.ts";
 import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
 import { type FileScan, type RecordVisitor, scanFile } from "../../wal/files/file_scan.ts";
 import { coveredSegments } from "../../wal/recovery/recovery.ts";
@@ -22,17 +25,21 @@ import {
   openEmpty,
   openStopped,
 } from "./directory.ts";
+import { checkTableFile, NamedFiles } from "./table_files.ts";
+
+const COPY_BYTES = 2 ** 20;
 
 /** Prints what was copied and what was skipped. Does not modify the source directory. */
 export function walRepair(path: string, into: string, output: ToolOutput): void {
   using source = openStopped(path);
   using target = openEmpty(into);
-  const allBytes = bytesOf(source);
+  const allBytes = bytesOf(source) + bytesOf(source, source.tableFiles);
   const progress = byteProgress(output.progress, "copying", allBytes);
   const writer = new DirectoryWriter({ disk: target.disk, serverId: serverIdOf(source) });
   try {
     const repair = new Repair(source, writer, progress);
     repair.run();
+    const tableFileCount = repair.copyTables(target);
     const { files, records, snapshotRecords, nextSequence } = writer.finish();
     progress(allBytes);
     for (const line of repair.skipped) output.print(`skipped: ${line}\n`);
@@ -41,10 +48,15 @@ export function walRepair(path: string, into: string, output: ToolOutput): void 
       counted(records, "WAL record")
     }`;
     output.print(
-      `${into}: ${counted(files.length, "file")}, ${held}, next sequence ${nextSequence}\n`,
+      `${into}: ${
+        counted(files.length + tableFileCount, "file")
+      }, ${held}, next sequence ${nextSequence}\n`,
     );
   } catch (error) {
     writer.abandon();
+    for (const name of target.disk.list()) {
+      if (parseFileName(name) !== null) target.disk.remove(name);
+    }
     throw error;
   } finally {
     progress(allBytes);
@@ -57,6 +69,7 @@ class Repair {
   readonly #source: LockedDirectory;
   readonly #writer: DirectoryWriter;
   readonly #progress: (doneBytes: number) => void;
+  readonly #named: NamedFiles = new NamedFiles();
   #doneBytes = 0;
 
   constructor(
@@ -80,12 +93,36 @@ class Repair {
       } else {
         const scan = this.#scan(
           snapshot,
-          (bytes, start, end) => this.#writer.snapshotRecord(bytes.subarray(start, end)),
+          (bytes, start, end) => {
+            this.#named.follow(bytes, start, end);
+            this.#writer.snapshotRecord(bytes.subarray(start, end));
+          },
         );
         if (scan.end === "broken") this.#skip(snapshot, scan);
       }
     }
     this.#copyLog(segments.slice(coveredSegments(segments, sequence)), sequence);
+  }
+
+  /** Copies the files that the copied manifests name, and returns their number. */
+  copyTables({ disk: target }: LockedDirectory): number {
+    const { disk, tableFiles } = this.#source;
+    const existing = new Set(tableFiles);
+    let count = 0;
+    for (const file of this.#named.files) {
+      const { fileName } = file;
+      const { isIntact, text } = checkTableFile(disk, file, (bytes) => this.#advance(bytes));
+      if (!isIntact) this.skipped.push(`${fileName}: ${text}`);
+      if (!existing.has(fileName)) continue;
+      copyFile(disk, target, fileName);
+      count++;
+    }
+    return count;
+  }
+
+  #advance(bytes: number): void {
+    this.#doneBytes += bytes;
+    this.#progress(this.#doneBytes);
   }
 
   #copyLog(segments: readonly string[], snapshotSequence: number): void {
@@ -122,7 +159,9 @@ class Repair {
     if (beginAt > 0) this.#writer.beginLog(Math.max(first, beginAt));
     let sequence = first;
     return this.#scan(name, (bytes, start, end) => {
-      if (sequence++ >= snapshotSequence) this.#writer.record(bytes.subarray(start, end));
+      if (sequence++ < snapshotSequence) return;
+      this.#named.follow(bytes, start, end);
+      this.#writer.record(bytes.subarray(start, end));
     });
   }
 
@@ -134,7 +173,7 @@ class Repair {
   #scan(name: string, visit: RecordVisitor): FileScan {
     const file = this.#source.disk.openToRead(name);
     try {
-      const scan = scanFile(file, visit, (bytes) => this.#progress(this.#doneBytes += bytes));
+      const scan = scanFile(file, visit, (bytes) => this.#advance(bytes));
       if (!scan.isNewer) return scan;
     } finally {
       file.close();
@@ -153,6 +192,18 @@ class Repair {
   #skipAll(names: readonly string[]): void {
     for (const name of names) this.skipped.push(`${name}: follows corrupt or missing data`);
   }
+}
+
+function copyFile(from: Disk, to: Disk, name: string): void {
+  using files = new DisposableStack();
+  const source = files.adopt(from.openToRead(name), (file) => file.close());
+  const copy = files.adopt(to.create(name), (file) => file.close());
+  const chunk = new Uint8Array(COPY_BYTES);
+  const sizeBytes = source.sizeBytes();
+  for (let at = 0; at < sizeBytes; at += COPY_BYTES) {
+    copy.write(chunk.subarray(0, source.read(chunk, at)), at);
+  }
+  copy.sync();
 }
 
 /** Returns the server ID from any intact file header, or else a new ID. */

@@ -1,18 +1,11 @@
-// `mayfly wal verify`: describes each file of a data directory, then runs the server's own recovery
-// on it.
+// `mayfly wal verify`: describes each file of a data directory, runs the server's own recovery on it,
+// and checks the files of its tables.
 import type { Config } from "../../config/config.ts";
 import { counted } from "../../config/counted.ts";
 import type { DirectoryDisk } from "../../wal/disk/disk.ts";
 import { isProgramError } from "../../wal/disk/disk_errors.ts";
 import { type FileScan, scanFile } from "../../wal/files/file_scan.ts";
-import { EffectReader } from "../../wal/encoding/effect_reader.ts";
-import type { RecordTarget } from "../../wal/files/frame_records.ts";
-import {
-  coveredSegments,
-  recover,
-  type Recovered,
-  type RecoveryResult,
-} from "../../wal/recovery/recovery.ts";
+import { coveredSegments, recover, type Recovered } from "../../wal/recovery/recovery.ts";
 import { AFTER_FAILURE, sequenceOfName } from "../../wal/files/segment.ts";
 import { ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import {
@@ -23,13 +16,14 @@ import {
   type LockedDirectory,
   openStopped,
 } from "./directory.ts";
+import { checkTableFile, NamedFiles } from "./table_files.ts";
 
 /** The file that tests whether the directory is writable. Startup removes leftover `.tmp` files. */
 const PROBE_FILE_NAME = "verify.tmp";
 
 /**
- * Prints a line per file and a summary. Fails on a torn write, or if a server with `config` would
- * not start. Without `config`, checks only the files' structure, in constant memory.
+ * Prints a line per file and a summary. Fails on a torn write, if a server with `config` would not
+ * start, or if a table's file is missing or damaged. Without `config`, it loads no keys.
  */
 export async function walVerify(
   path: string,
@@ -38,20 +32,21 @@ export async function walVerify(
 ): Promise<void> {
   using directory = openStopped(path);
   const { disk } = directory;
-  // Each file is read twice: to describe it, and to recover from it.
+  // Each file is read to describe it, to find the tables, and perhaps to load it.
   const fileBytes = bytesOf(directory);
-  const progress = byteProgress(output.progress, "verifying", 2 * fileBytes);
+  const allBytes = (config === null ? 2 : 3) * fileBytes;
+  const progress = byteProgress(output.progress, "verifying", allBytes);
   const { lines, newer } = describeFiles(directory, progress);
-  const onProgress = (doneBytes: number) => progress(fileBytes + doneBytes);
-  let result: RecoveryResult;
-  if (config === null) result = recover(disk, new EffectCheck(), onProgress);
-  else {
+  const named = new NamedFiles();
+  let result = recover(disk, named, (doneBytes) => progress(fileBytes + doneBytes));
+  if (config !== null) {
+    const onProgress = (doneBytes: number): void => progress(2 * fileBytes + doneBytes);
     // Imported on demand, because the other tools do not need the store.
     const { tryStart } = await import("./trial_start.ts");
     const onWarning = (text: string) => void lines.push(`warning: ${text}`);
     result = tryStart(disk, config, { onProgress, onWarning });
   }
-  progress(2 * fileBytes);
+  progress(allBytes);
   for (const line of lines) output.print(`${line}\n`);
   if ("error" in result) {
     if (newer !== null) throw new Error(`${newer}: written by a newer version of mayfly`);
@@ -60,6 +55,7 @@ export async function walVerify(
       result.error.replace("run mayfly wal verify for details, or ", ""),
     );
   }
+  checkTables(directory, named, output);
   if (config !== null) checkWritable(disk, result.ok, output);
   output.print(`startup loads ${summary(result.ok)}\n`);
   const { cut } = result.ok;
@@ -103,6 +99,32 @@ function describeFiles(
   return { lines, newer };
 }
 
+/** Prints a line per table's file. Throws if one that a manifest names is missing or damaged. */
+function checkTables(directory: LockedDirectory, { files }: NamedFiles, output: ToolOutput): void {
+  const { disk, tableFiles } = directory;
+  const allBytes = bytesOf(directory, tableFiles);
+  const progress = byteProgress(output.progress, "verifying the tables", allBytes);
+  const unneeded = new Set(tableFiles);
+  let doneBytes = 0;
+  const onRead = (bytes: number): void => {
+    doneBytes += bytes;
+    progress(doneBytes);
+  };
+  const checks = files.map((file) => ({ ...file, ...checkTableFile(disk, file, onRead) }));
+  progress(allBytes);
+  for (const { fileName, text } of checks) {
+    output.print(`${fileName}: ${text}\n`);
+    unneeded.delete(fileName);
+  }
+  for (const fileName of unneeded) output.print(`${fileName}: not needed\n`);
+  const names = new Set(checks.filter(({ isIntact }) => !isIntact).map(({ name }) => name));
+  if (names.size === 0) return;
+  throw new ToolFailure(
+    EXIT_CORRUPT,
+    `${disk.path} has missing or damaged files of these tables: ${[...names].join(", ")}`,
+  );
+}
+
 /**
  * Throws unless the directory is writable. Startup needs that to sync or truncate the last segment,
  * and to create and remove files. A read-only file system is taken for a mounted backup, and only
@@ -136,20 +158,6 @@ export function tornText(path: string, cut: NonNullable<Recovered["ok"]["cut"]>)
   const rest = counted(cut.bytes, "byte");
   return `${path}/${cut.name} is torn at offset ${cut.offset}, as after a crash: what follows, ${rest}, ` +
     "was never confirmed as synced, and startup truncates it";
-}
-
-class EffectCheck implements RecordTarget {
-  #bytes: Uint8Array = new Uint8Array(0);
-  #reader = new EffectReader(this.#bytes);
-
-  take(bytes: Uint8Array, _view: DataView, start: number, end: number): string | null {
-    if (bytes !== this.#bytes) this.#reader = new EffectReader(this.#bytes = bytes);
-    for (let at = start; at < end;) {
-      at = this.#reader.next(at, end);
-      if (at < 0) return this.#reader.error;
-    }
-    return null;
-  }
 }
 
 function describe(scan: FileScan): string {

@@ -20,7 +20,8 @@ Exit codes:
   2  invalid command line
   3  verify, dump: the WAL ends in a torn write, as after a crash;
      startup truncates it
-  4  verify, dump: corruption that prevents startup`;
+  4  verify, dump: corruption that prevents startup;
+     verify: a table's file is missing or damaged`;
 
 /** The server's flags that affect loading, with their placeholders. */
 const LOAD_FLAGS: readonly (readonly [FlagName, string])[] = [
