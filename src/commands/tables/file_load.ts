@@ -18,7 +18,7 @@ import { writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import type { Services } from "../services.ts";
 import { claimedManifest, countAt, NAME_AT, REST_AT, type Step, stepOf } from "./load_claims.ts";
-import { askManager, type Reservation } from "./manager_requests.ts";
+import { askManager } from "./manager_requests.ts";
 import {
   type Change,
   checkInTimeSlices,
@@ -37,16 +37,6 @@ const READ_BYTES_MAX = 2 ** 20;
 /** A version that a load has written. */
 export type NewVersion = Pick<Version, "id" | "pageCount" | "bytes" | "rowCount">;
 
-interface Room extends Reservation {
-  /** The load's. */
-  readonly id: string;
-  /** The versions that the reservation has counted as gone. */
-  readonly dropped: readonly Version[];
-}
-
-/** The last reservation of each client, for `run()`. A command that waits for the WAL starts again. */
-const rooms = new WeakMap<CommandContext["session"], Room>();
-
 /** Syncs a load's file and checks its footer. A version that will be served is also read in. */
 export function* completeFile(
   services: Services,
@@ -60,20 +50,30 @@ export function* completeFile(
   if (willBeServed) yield* resultOf(askManager(services, "readIn", fileName));
 }
 
+function totalBytesOf(versions: readonly Version[]): number {
+  return versions.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function droppableIn(manifest: Manifest): Version[] {
+  return hasFiles(manifest) ? olderThanRollback(manifest) : [];
+}
+
+/** Returns whether another load of this size would fit later, or null if old versions are in the way. */
 function* createFiles(
   services: Services,
   { name, id }: Step,
   manifest: Manifest,
   lengths: readonly number[],
-): WaitingWork<Room> {
+): WaitingWork<boolean | null> {
   const orders = lengths.map((bytes, i) => ({
     fileName: fileNameOf(name, fileIdOf(id, i)),
     bytes,
   }));
-  const droppable = hasFiles(manifest) ? olderThanRollback(manifest) : [];
-  const droppableBytes = droppable.map(({ bytes }) => bytes);
-  const reservation = yield* resultOf(askManager(services, "create", orders, droppableBytes));
-  return { ...reservation, id, dropped: droppable.slice(0, reservation.droppedCount) };
+  const droppableBytes = totalBytesOf(droppableIn(manifest));
+  const spareBytes = yield* resultOf(askManager(services, "create", orders, droppableBytes));
+  // The served version will be the rollback, and the next load may drop all others.
+  const freeableBytes = totalBytesOf(manifest.versions.filter(({ state }) => state !== "served"));
+  return spareBytes < 0 ? null : spareBytes + freeableBytes >= Math.max(...lengths);
 }
 
 function lengthsOf(c: CommandContext): number[] {
@@ -133,40 +133,31 @@ export const FILE_STEPS = {
   /**
    * TABLE.LOAD CREATE name id bytes [bytes ...]
    *
-   * It replies with the numbers of the versions that it has dropped, and with 1 if another load of
-   * this size would fit afterwards.
+   * It replies with `created`, and 1 if another load of this size would fit afterwards. If only versions
+   * older than the rollback are in the way, it replies with `dropped` and the number of the oldest, and
+   * must be repeated.
    */
   create: {
     prepare(c: CommandContext): boolean {
-      const { services, session } = c;
+      const { services } = c;
       if (services.cluster !== null) throw new TableError("a cluster keeps no tables in files");
       const step = stepOf(c);
-      if (rooms.get(session)?.id === step.id) return true;
       const work = createFiles(services, step, claimedManifest(step), lengthsOf(c));
-      const room = resultInTimeSlices(c, work);
-      if (room !== null) rooms.set(session, room.value);
-      return room !== null;
+      const fitsAgain = resultInTimeSlices(c, work)?.value;
+      if (typeof fitsAgain === "boolean") writeValue(c.reply, ["created", Number(fitsAgain)]);
+      return fitsAgain === null;
     },
 
     run(c: CommandContext): void {
       const step = stepOf(c);
       const { name } = step;
-      const { dropped: planned, spareBytes } = rooms.get(c.session)!;
       const before = claimedManifest(step);
-      // A rollback may have come in between.
-      const dropped = olderThanRollback(before)
-        .filter(({ number }) => planned.some((it) => it.number === number));
-      const manifest = without(before, dropped);
-      const numbers = dropped.map(({ number }) => number);
-      const freeableBytes = manifest.versions
-        .reduce((sum, { state, bytes }) => state === "served" ? sum : sum + bytes, 0);
-      const fitsAgain = spareBytes + freeableBytes >= Math.max(...lengthsOf(c));
-      const finish: Finish = (reply) => writeValue(reply, [numbers, Number(fitsAgain)]);
-      if (dropped.length === 0) return finish(c.reply);
-      if (!writeManifest(c, name, manifest)) return;
+      const [oldest] = droppableIn(before);
+      if (oldest === undefined) throw new TableError("the table was rolled back: load it again");
+      if (!writeManifest(c, name, without(before, [oldest]))) return;
       noteChange(c, NAME_AT);
-      for (const number of numbers) logChange(c, name, `dropped version ${number} to make room`);
-      freeAndReply(c, name, before, finish);
+      logChange(c, name, `dropped version ${oldest.number} to make room`);
+      freeAndReply(c, name, before, (reply) => writeValue(reply, ["dropped", oldest.number]));
     },
   },
 

@@ -10,16 +10,12 @@ export interface FileOrder {
   readonly bytes: number;
 }
 
-export interface Reservation {
-  /** How many of the files that may be dropped are in the way. */
-  readonly droppedCount: number;
-  /** The space that is left for other files, once those are gone. */
-  readonly spareBytes: number;
-}
-
 export interface ManagerCalls {
-  /** Reserves the disk's space for new files, and creates them. Dropping frees `droppableBytes`, in order. */
-  create(orders: readonly FileOrder[], droppableBytes: readonly number[]): Promise<Reservation>;
+  /**
+   * Reserves the disk's space for new files, creates them, and returns the space that is left. If they
+   * fit only without `droppableBytes`, the result is negative, and nothing is created.
+   */
+  create(orders: readonly FileOrder[], droppableBytes: number): Promise<number>;
   /** Syncs a new file, and gives it its name. It may be repeated. */
   finish(fileName: string): Promise<void>;
   /** Deletes a file that is not finished. */

@@ -23,7 +23,8 @@ export class FileCollector {
   /** `candidates` are the unspared files from before the scan, and whether each is finished. */
   async collect(candidates: Map<string, boolean>, found: FoundTables): Promise<void> {
     const { engine: { services: { ring, settings } }, files } = this.host;
-    const loads = this.#runningLoads(found.tables);
+    // A failed WAL rejects every step of a load, even its ABORT, and may need the load's space.
+    const loads = ring?.isFailed ? [] : this.#runningLoads(found.tables);
     if (!found.isComplete) return;
     for (const { name, manifest } of found.tables) {
       for (const { id } of manifest.versions) candidates.delete(fileNameOf(name, id));

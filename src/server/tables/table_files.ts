@@ -1,8 +1,7 @@
 // The inventory of the files of tables, which alone creates, finishes and deletes them.
 import fs from "node:fs";
 import { dirname } from "node:path";
-import type { FileOrder, Reservation } from "../../commands/tables/manager_requests.ts";
-import { formatMemorySize } from "../../config/memory_size.ts";
+import type { FileOrder } from "../../commands/tables/manager_requests.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { UNLINKED_TABLE_FILES_MAX } from "../../limits.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
@@ -10,13 +9,18 @@ import { parseFileName } from "../../tables/file_format.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { syncDirectoryAt } from "../../wal/disk/disk.ts";
 import { isInMemory } from "../../wal/disk/disk_space.ts";
-import { giveMemory, takeMemory } from "./table_memory.ts";
-import { reserveSpace, type SpaceUse } from "./table_space.ts";
+import { giveMemory, takeMemory, unitsOf } from "./table_memory.ts";
+import { spaceLeftBy, type SpaceUse } from "./table_space.ts";
 import { type FileEvent, partialNameOf, type WorkerFolder } from "./worker_folder.ts";
 
 const SECTOR_BYTES = 512;
 /** A worker may be busy with a long script. */
 const EVENT_TIMEOUT_MS = 60_000;
+
+export interface Reservation extends Disposable {
+  /** See `ManagerCalls.create()`. */
+  readonly spareBytes: number;
+}
 
 interface Entry {
   readonly bytes: number;
@@ -55,8 +59,8 @@ export class TableFiles {
       if (parseFileName(fileName) === null) continue;
       const { size: bytes = 0 } = fs.statSync(`${path}/${fileName}`, { throwIfNoEntry: false }) ??
         {};
-      const isCounted = inMemory && await takeMemory(this.#engine, bytes);
-      const entry = { bytes, isInMemory: isCounted, partial: null, sparedCount: 0 };
+      if (inMemory) this.#engine.store.account.addTableFiles(unitsOf(bytes));
+      const entry = { bytes, isInMemory: inMemory, partial: null, sparedCount: 0 };
       this.#entries.set(fileName, { ...entry, finishing: Promise.resolve() });
     }
   }
@@ -77,8 +81,8 @@ export class TableFiles {
   /** See `ManagerCalls`. The files are spared until the result is disposed. */
   create(
     orders: readonly FileOrder[],
-    droppableBytes: readonly number[] = [],
-  ): Promise<Reservation & Disposable> {
+    droppableBytes: number = 0,
+  ): Promise<Reservation> {
     const created = this.#lastCreation.then(() => this.#create(orders, droppableBytes));
     this.#lastCreation = created.catch(() => {});
     return created;
@@ -114,8 +118,8 @@ export class TableFiles {
 
   async #create(
     orders: readonly FileOrder[],
-    droppableBytes: readonly number[],
-  ): Promise<Reservation & Disposable> {
+    droppableBytes: number,
+  ): Promise<Reservation> {
     if (orders.some(({ fileName }) => this.#entries.has(fileName))) {
       throw new TableError("the table already has a file with this ID");
     }
@@ -125,27 +129,32 @@ export class TableFiles {
       );
     }
     const bytes = orders.reduce((sum, order) => sum + order.bytes, 0);
-    const [folder, reservation] = this.#chooseFolder(bytes, droppableBytes);
+    const [folder, spareBytes] = await this.#chooseFolder(bytes, droppableBytes);
     const spared = new DisposableStack();
     try {
-      for (const order of orders) spared.use(await this.#createFile(folder, order));
+      for (const order of spareBytes < 0 ? [] : orders) {
+        spared.use(await this.#createFile(folder, order));
+      }
     } catch (error) {
       for (const { fileName } of orders) await this.delete(fileName);
       if (error instanceof TableError) throw error;
       throw new TableError(`the version's file cannot be created: ${(error as Error).message}`);
     }
-    return { ...reservation, [Symbol.dispose]: () => spared.dispose() };
+    return { spareBytes, [Symbol.dispose]: () => spared.dispose() };
   }
 
   /** Takes the first folder with space, and throws the refusal of the first if there is none. */
-  #chooseFolder(bytes: number, droppableBytes: readonly number[]): [string, Reservation] {
+  async #chooseFolder(bytes: number, droppableBytes: number): Promise<[string, number]> {
     const folders = this.#path === null
       ? temporaryFolders(this.#engine.services.config.dataDir)
       : [this.#path];
     let refusal: TableError | null = null;
     for (const folder of folders) {
       try {
-        return [folder, reserveSpace(this.#engine, folder, this.#use(), bytes, droppableBytes)];
+        return [
+          folder,
+          await spaceLeftBy(this.#engine, folder, this.#use(), bytes, droppableBytes),
+        ];
       } catch (error) {
         refusal ??= TableError.from(error);
       }
@@ -165,10 +174,7 @@ export class TableFiles {
   async #createFile(folder: string, { fileName, bytes }: FileOrder): Promise<Disposable> {
     const inMemory = isInMemory(folder);
     if (inMemory && !await takeMemory(this.#engine, bytes)) {
-      throw new TableError(
-        `the version does not fit in memory: it needs ${formatMemorySize(bytes)} of maxmemory, ` +
-          `because ${folder} is a tmpfs. Raise maxmemory, or use a folder on a disk`,
-      );
+      throw new TableError(`${folder} is a tmpfs, and no memory could be freed for the version`);
     }
     const entry: Entry = {
       bytes,

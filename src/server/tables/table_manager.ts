@@ -3,11 +3,7 @@
 // The manifests alone say what should exist. The manager reads them every second and after each change,
 // and its parts then bring the files, the memory and the metrics into line with them.
 import { SLICE_MS } from "../../commands/context/turns.ts";
-import type {
-  FileOrder,
-  ManagerCalls,
-  Reservation,
-} from "../../commands/tables/manager_requests.ts";
+import type { FileOrder, ManagerCalls } from "../../commands/tables/manager_requests.ts";
 import { ProcessState } from "../../config/settings.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { runPaced } from "../../runtime/pacing.ts";
@@ -55,13 +51,13 @@ export class TableManager implements ManagerCalls, TableHost {
 
   async create(
     orders: readonly FileOrder[],
-    droppableBytes: readonly number[],
-  ): Promise<Reservation> {
+    droppableBytes: number,
+  ): Promise<number> {
     // The files of a load that was taken over, or of a FLUSHALL, may still be in the way.
     await this.update();
     // The load's claim names the files.
     using reservation = await this.files.create(orders, droppableBytes);
-    return { droppedCount: reservation.droppedCount, spareBytes: reservation.spareBytes };
+    return reservation.spareBytes;
   }
 
   finish(fileName: string): Promise<void> {

@@ -1,10 +1,11 @@
 // Whether a folder has the space for new files of tables.
-import type { Reservation } from "../../commands/tables/manager_requests.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { TABLES_MEMORY_SHARE } from "../../limits.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { diskSpaceOf } from "../../wal/disk/disk_space.ts";
+import { diskSpaceOf, isInMemory } from "../../wal/disk/disk_space.ts";
 import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";
+import { unevictableBytes } from "./table_memory.ts";
 
 export interface SpaceUse {
   /** The final length of all files. */
@@ -13,38 +14,48 @@ export interface SpaceUse {
   readonly unwrittenBytes: number;
 }
 
-/** Returns the free space in `folder` that the WAL does not need. */
-function spareDiskBytes({ store, services: { config } }: Engine, folder: string): number {
-  const keyBytes = config.isPersistent ? store.uncompressedBytes() : 0;
-  return bytesForOtherFiles(diskSpaceOf(folder), keyBytes);
+/** One of the limits on new files. `source` completes "... leaves 5 MiB". */
+interface Bound {
+  readonly bytes: number;
+  readonly source: string;
+  readonly remedy: string;
 }
 
-/** Throws unless `bytes` fit, if need be without the first files of `droppableBytes`. */
-export function reserveSpace(
+/** Returns the space that `bytes` leave, which is negative by at most `droppableBytes`. Throws otherwise. */
+export async function spaceLeftBy(
   engine: Engine,
   folder: string,
-  { fileBytes, unwrittenBytes }: SpaceUse,
+  use: SpaceUse,
   bytes: number,
-  droppableBytes: readonly number[],
-): Reservation {
-  const { tableBytesMax, isPersistent } = engine.services.config;
-  const onDisk = spareDiskBytes(engine, folder) - unwrittenBytes;
-  const allowed = (tableBytesMax || Infinity) - fileBytes;
-  let spareBytes = Math.min(onDisk, allowed) - bytes;
-  let droppedCount = 0;
-  for (; spareBytes < 0 && droppedCount < droppableBytes.length; droppedCount++) {
-    spareBytes += droppableBytes[droppedCount];
-  }
-  if (spareBytes >= 0) return { droppedCount, spareBytes };
-  const left = formatMemorySize(Math.max(0, Math.min(onDisk, allowed)));
-  const [reason, remedy] = allowed < onDisk
-    ? [`--table-disk-limit leaves ${left}`, "raise that limit"]
-    : [
-      `${folder} has ${left} beyond what other loads${isPersistent ? " and the WAL" : ""} need`,
-      isPersistent ? "free or add space" : "set TMPDIR to a larger disk",
-    ];
+  droppableBytes: number,
+): Promise<number> {
+  const [tightest] = (await boundsOf(engine, folder, use)).sort((a, b) => a.bytes - b.bytes);
+  if (bytes <= tightest.bytes + droppableBytes) return tightest.bytes - bytes;
   throw new TableError(
-    `the version does not fit on the disk: it needs ${formatMemorySize(bytes)}, and ${reason}. ` +
-      `Load fewer --columns, discard a version with mayfly table drop --version, or ${remedy}`,
+    `the version does not fit on the disk: it needs ${formatMemorySize(bytes)}, and ` +
+      `${tightest.source} leaves ${formatMemorySize(Math.max(0, tightest.bytes))}. Load fewer ` +
+      `--columns, discard a version with mayfly table drop --version, or ${tightest.remedy}`,
   );
+}
+
+async function boundsOf(engine: Engine, folder: string, use: SpaceUse): Promise<Bound[]> {
+  const { store, services: { config: { tableBytesMax, isPersistent } } } = engine;
+  const keyBytes = isPersistent ? store.uncompressedBytes() : 0;
+  const bounds: Bound[] = [{
+    bytes: bytesForOtherFiles(diskSpaceOf(folder), keyBytes) - use.unwrittenBytes,
+    source: `beyond what other loads${isPersistent ? " and the WAL" : ""} need, ${folder}`,
+    remedy: isPersistent ? "free or add space" : "set TMPDIR to a larger disk",
+  }];
+  if (tableBytesMax > 0) {
+    const bytes = tableBytesMax - use.fileBytes;
+    bounds.push({ bytes, source: "--table-disk-limit", remedy: "raise that limit" });
+  }
+  if (isInMemory(folder)) {
+    bounds.push({
+      bytes: TABLES_MEMORY_SHARE * store.account.limitBytes - await unevictableBytes(engine),
+      source: `${folder} is a tmpfs, for which maxmemory`,
+      remedy: "raise maxmemory, or use a folder on a disk",
+    });
+  }
+  return bounds;
 }

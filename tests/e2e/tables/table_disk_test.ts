@@ -1,6 +1,7 @@
 // suite: long
 // The files of tables: the space that a load reserves, and when the collector deletes them.
 import assert from "node:assert/strict";
+import { statfsSync } from "node:fs";
 import {
   BY_ID,
   nightFile,
@@ -13,8 +14,8 @@ import {
 import { needsLinux, needsTmpfs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask, fill } from "../../support/servers/node_group.ts";
-import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { ask, fill, untilReply } from "../../support/servers/node_group.ts";
+import { MayflyProcess, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { SmallDisk } from "../../support/servers/small_disk.ts";
 
 const MANIFEST = "mayfly-table:users:{users}";
@@ -98,11 +99,35 @@ Deno.test("files in a tmpfs count against maxmemory", needsTmpfs(), async () => 
   using folder = new DataDirectory();
   using disk = new SmallDisk(256);
   await using server = await startOn(disk, "32mb");
-  await table(0, server, ...loadOf(folder, 1, 20));
-  assert.match(await table(1, server, ...loadOf(folder, 2, 20)), /not fit in memory.* is a tmpfs/);
+  for (const night of [1, 2, 3]) await table(0, server, ...loadOf(folder, night, 8));
+  assert.match(await table(0, server, ...loadOf(folder, 4, 8)), /version 1, .* was dropped/);
+  assert.match(await table(1, server, ...loadOf(folder, 5, 20)), /is a tmpfs, for which maxmemory/);
   await table(0, server, "drop", "users");
-  await table(0, server, ...loadOf(folder, 2, 20));
+  await table(0, server, ...loadOf(folder, 5, 20));
 });
+
+Deno.test(
+  "a load's file goes when the WAL fails, so that writes resume",
+  needsTmpfs(),
+  async () => {
+    using folder = new DataDirectory();
+    using disk = new SmallDisk(64);
+    await using server = await startOn(disk, "256mb");
+    const args = ["table", ...loadOf(folder, 1, 40), "--rate", "20000", "-p", `${server.port}`];
+    const loader = new MayflyProcess(args, {});
+    try {
+      await until("it has written", () => statfsSync(disk.path).bfree * 4096 < 44 * 2 ** 20);
+      loader.signal("SIGSTOP");
+      assert.throws(() => Deno.writeFileSync(`${disk.path}/other`, new Uint8Array(64 * 2 ** 20)));
+      await fill(server, "job", 2000, 2000).catch(() => {});
+      await until("its file goes", () => tableFilesIn(disk).length === 0, Boolean, 30_000);
+      await untilReply(server, /^\+OK/, "SET", "lock", "me");
+    } finally {
+      loader.signal("SIGKILL");
+      await loader.exit;
+    }
+  },
+);
 
 Deno.test("files go after FLUSHDB, SWAPDB and FLUSHALL, but not beside a damaged manifest", async () => {
   using folder = new DataDirectory();

@@ -15,10 +15,9 @@ export async function uploadFile(
   const { plan, schema, seed, rowCount } = version;
   const contents = { schema, seed, rowCount };
   const bytes = fileBytesOf({ ...plan, ...contents });
-  const { droppedNumbers, fitsAgain } = await claim.create([bytes]);
-  for (const number of droppedNumbers) {
+  const fitsAgain = await claim.create([bytes], (number) => {
     warn(`version ${number}, which is older than the rollback, was dropped to make room`);
-  }
+  });
   if (!fitsAgain) {
     warn("another version of this size will not fit on the server's disk beside its rollback");
   }

@@ -1,5 +1,6 @@
 // A load's claim on its table, which it renews until it commits or gives up, and its writes of files.
 import { setImmediate } from "node:timers/promises";
+import { latin1 } from "../../../bytes/latin1.ts";
 import { Backoff } from "../../../runtime/backoff.ts";
 import type { FileChunk } from "../../../tables/file_builder.ts";
 import { type LoadPhase, type Manifest, manifestBytes } from "../../../tables/manifest.ts";
@@ -10,13 +11,6 @@ import type { TableClient } from "./table_client.ts";
 const RENEWAL_MS = 2000;
 /** Two writes keep the server and the loader busy. */
 const WRITES_MAX = 2;
-
-export interface CreatedFiles {
-  /** The versions that were in the way. */
-  readonly droppedNumbers: readonly number[];
-  /** Whether the next load would fit too. */
-  readonly fitsAgain: boolean;
-}
 
 export class LoadClaim implements AsyncDisposable {
   /** Returns the part of the load that is done, from 0 to 1. */
@@ -68,13 +62,19 @@ export class LoadClaim implements AsyncDisposable {
     return this.client.ask(this.name, ["TABLE.LOAD", name, this.name, this.id, ...words]);
   }
 
-  /** Reserves the space for files of these lengths. Throws if the server lacks it. */
-  async create(lengths: readonly number[]): Promise<CreatedFiles> {
+  /**
+   * Reserves the space for files of these lengths, and returns whether the next load would fit too.
+   * Throws if the server lacks the space. `onDropped` gets each old version that was in the way.
+   */
+  async create(lengths: readonly number[], onDropped?: (number: number) => void): Promise<boolean> {
     this.noteProgress("writing");
     await this.#renew();
     try {
-      const [droppedNumbers, fits] = await this.step("CREATE", ...lengths) as [number[], number];
-      return { droppedNumbers, fitsAgain: fits === 1 };
+      while (true) {
+        const [outcome, number] = await this.step("CREATE", ...lengths) as [Uint8Array, number];
+        if (latin1(outcome) === "created") return number === 1;
+        onDropped?.(number);
+      }
     } catch (error) {
       this.refusal = (error as Error).message;
       throw error;
