@@ -4,6 +4,7 @@ import type { OpenTableFile } from "../../commands/tables/table_folder.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import type { ByteSource } from "../../tables/file_reading.ts";
+import { unreadableFile } from "../../tables/table_error.ts";
 
 /** Direct reads are aligned to this, in the file and in memory. */
 const BLOCK_BYTES = 4096;
@@ -23,7 +24,10 @@ export class UncachedFile implements ByteSource, Disposable {
     this.fileName = file.fileName;
     this.bytes = file.bytes;
     this.#file = file;
-    if (file.path === null || fs.constants.O_DIRECT === undefined) return;
+    if (file.path === null) return;
+    // Its descriptor outlives its name, but a restart or a backup would not find it.
+    if (!fs.existsSync(file.path)) throw unreadableFile(file.fileName, "it does not exist");
+    if (fs.constants.O_DIRECT === undefined) return;
     try {
       this.#fd = fs.openSync(file.path, fs.constants.O_DIRECT);
     } catch {

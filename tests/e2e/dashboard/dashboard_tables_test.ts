@@ -13,7 +13,13 @@ import {
   untilText,
 } from "../../support/clients/dashboard_page.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import { BY_ID, nightFile, table, tableKeys } from "../../support/data/versioned_tables.ts";
+import {
+  BY_ID,
+  nightFile,
+  table,
+  tableFilesIn,
+  tableKeys,
+} from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -44,7 +50,8 @@ function select(page: Page, part: string, name: string): Promise<void> {
 Deno.test("the Tables page", need, async (t) => {
   using folder = new DataDirectory();
   using clock = new ServerClock();
-  await using server = await startServer({ clock, workers: 1 });
+  using data = new DataDirectory();
+  await using server = await startServer({ clock, workers: 1, flags: data.flags("never") });
   await using browser = await TestBrowser.start();
   const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/tables`, {
     widthPx: 1300,
@@ -95,9 +102,12 @@ Deno.test("the Tables page", need, async (t) => {
     assert.deepEqual(await lookUp(page, { id: "-1" }), ["Version 2 has no row with this ID."]);
     assert.match((await lookUp(page, { id: "seven" }))[0], /no integer/);
     await table(0, server, "switch", "users");
-    await untilText(page.locator("#tables-versions tbody"), /^2served.*1for rollback/);
+    await untilText(page.locator("#tables-versions tbody"), /^2served.*memory.*1previous.*disk/);
     await untilText(users, /^usersready2/);
     assert.ok(await notice.isHidden());
+    await ask(server, "TABLE.ERASE", "users", "IDS", "7");
+    await untilText(users, /^usersrewrite pending2/);
+    await untilText(page.locator("#tables-versions tbody"), /^2served, rewrite pending.*19,999/);
   });
 
   await t.step(
@@ -143,8 +153,20 @@ Deno.test("the Tables page", need, async (t) => {
   );
 
   await t.step("reports damage, passes axe and fits a phone", async () => {
-    await ask(server, "DEL", ...(await tableKeys(server)).filter((key) => key.endsWith(":0")));
-    await untilText(page.locator("#tables-notice.failing"), /Version 2 of users has 1 missing/);
+    for (const name of tableFilesIn(data).filter((each) => each.includes("-users-"))) {
+      Deno.truncateSync(`${data.path}/${name}`, 10);
+    }
+    await untilText(page.locator("#tables-notice.failing"), /Version 2 of users has \d+ missing/);
+    const key = "mayfly-table:users:{users}";
+    const manifest = JSON.parse(`${await ask(server, "GET", key)}`);
+    const versions = Array.from({ length: 101 }, (_, i) => (
+      { ...manifest.versions[0], number: i + 1, state: i === 100 ? "staged" : "rolled back" }
+    ));
+    await ask(server, "SET", key, JSON.stringify({ ...manifest, stamp: "0".repeat(16), versions }));
+    await untilText(users, /^usersdamaged, 100 versions damaged/);
+    await select(page, "list", "users");
+    await untilText(page.locator("#tables-versions tbody"), /^101staged, damaged.*100rolled back/);
+    assert.equal((await rowsOf(page.locator("#tables-versions tbody"))).length, 101);
     await page.evaluate(axe.source);
     for (const width of [360, 1300]) {
       await page.setViewportSize({ width, height: 900 });

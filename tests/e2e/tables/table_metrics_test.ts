@@ -10,6 +10,7 @@ import {
   nightFile,
   nightOf,
   table,
+  tableFilesIn,
   tableKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
@@ -62,13 +63,16 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
   const overlong = "x".repeat(129);
   await ask(server, "SET", `mayfly-table:${overlong}:{${overlong}}`, "no manifest");
   await load(server, nightFile(folder, 1, 3000), "--max-age", "1h");
-  const bytes = (await ask(server, "TABLE.INFO", "users") as unknown[]).flat(2);
+  const bytes = Number(/,bytes,(\d+)/.exec(`${await ask(server, "TABLE.INFO", "users")}`)![1]);
   await untilFigures(server, {
     served_version: 1,
     age_seconds: 0,
     max_age_seconds: 3600,
     rows: 3000,
-    bytes: bytes[bytes.indexOf("bytes") + 1] as number,
+    bytes,
+    disk_bytes: bytes,
+    resident: 1,
+    rewrites_pending: 0,
     damaged: 0,
     load_abandoned: 0,
     hits_total: 0,
@@ -82,8 +86,7 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
   await untilFigures(server, { served_version: 1, age_seconds: 120, rows: 3000 });
 
   assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", "1", "2"), 2);
-  clock.advance(10 * MINUTE_MS);
-  await untilFigures(server, { rows: 2998 });
+  await untilFigures(server, { rows: 2998, rewrites_pending: 2 });
   await ask(server, "TABLE.GET", "users", "IDS", "1", "3", "4");
   await untilFigures(server, { hits_total: 2, misses_total: 1 });
   await table(0, server, "drop", "users");
@@ -94,8 +97,9 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
 
 Deno.test("damage and an abandoned load show, and scrapes check no pages", async () => {
   using folder = new DataDirectory();
+  using data = new DataDirectory();
   using clock = new ServerClock();
-  await using server = await startServer({ workers: 2, clock });
+  await using server = await startServer({ workers: 2, clock, flags: data.flags("never") });
   await load(server, nightFile(folder, 1, 3000));
   await untilFigures(server, { damaged: 0 });
   await ask(server, "CONFIG", "RESETSTAT");
@@ -108,7 +112,7 @@ Deno.test("damage and an abandoned load show, and scrapes check no pages", async
   await ask(server, "TABLE.LOAD", "ABORT", "users", LOAD_ID);
   await untilFigures(server, { load_abandoned: 0 });
 
-  await ask(server, "DEL", (await tableKeys(server)).find((key) => key.endsWith(":1"))!);
+  Deno.truncateSync(`${data.path}/${tableFilesIn(data)[0]}`, 10);
   clock.advance(10 * MINUTE_MS);
   await untilFigures(server, { served_version: 1, damaged: 1 });
   assert.equal(await checkCount(server), 1);
@@ -116,6 +120,43 @@ Deno.test("damage and an abandoned load show, and scrapes check no pages", async
   await untilFigures(server, { served_version: 2, damaged: 0 });
   await ask(server, "SET", "mayfly-table:users:{users}", "{");
   await untilFigures(server, { ...NONE, damaged: 1 });
+});
+
+Deno.test("the metrics show a table that is read from its file", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using server = await startServer({ flags: data.flags("never") });
+  await load(server, nightFile(folder, 1, 2000, 10_000));
+  await untilFigures(server, { resident: 1 });
+  assert.equal(await ask(server, "CONFIG", "SET", "maxmemory", "16mb"), "+OK");
+  await untilFigures(server, { resident: 0 });
+  await ask(server, "TABLE.GET", "users", "IDS", "7");
+  await untilFigures(server, { disk_reads_total: 1 });
+});
+
+Deno.test("the scrub counts the damaged pages of a version that nobody reads", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  using clock = new ServerClock();
+  await using server = await startServer({ workers: 2, clock, flags: data.flags("never") });
+  await load(server, nightFile(folder, 1, 30_000));
+  const path = `${data.path}/${tableFilesIn(data)[0]}`;
+  await load(server, nightFile(folder, 2, 30_000));
+  const intact = Deno.readFileSync(path);
+  Deno.writeFileSync(path, intact.map((byte, at) => at === 500 || at === 600_000 ? ~byte : byte));
+  await untilReply(server, /bad_pages,0.*bad_pages,0/, "TABLE.INFO", "users");
+  clock.advance(MINUTE_MS);
+  await server.untilLogged(/table 'users': version 1 has 2 bad pages/);
+  await untilFigures(server, { damaged: 1 });
+  await untilReply(server, /bad_pages,2.*bad_pages,0/, "TABLE.INFO", "users");
+  Deno.writeFileSync(path, intact);
+  await until("the restored file is found intact", async () => {
+    clock.advance(MINUTE_MS);
+    return (await figuresOf(server, "users", 0)).damaged === 0;
+  });
+  Deno.removeSync(path);
+  clock.advance(2 * MINUTE_MS);
+  await untilFigures(server, { damaged: 1 });
 });
 
 Deno.test("the metrics cover other databases, after a restart and after SWAPDB", async () => {

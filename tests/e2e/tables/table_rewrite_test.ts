@@ -1,17 +1,20 @@
 // suite: long
 // Erased rows leave the disk through rewrites, whatever happens in the middle of one.
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import { connect } from "../../support/clients/resp_client.ts";
 import { ids } from "../../support/data/parquet_files.ts";
-import { loadColumns, nightFile, table } from "../../support/data/versioned_tables.ts";
+import {
+  loadColumns,
+  nightFile,
+  table,
+  tableFilesIn,
+} from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { ERASED_KEY, ErasureServer, mailOf, ROWS } from "../../support/servers/erasure_server.ts";
 import { ask, untilReply } from "../../support/servers/node_group.ts";
 
 function untilFiles(test: ErasureServer, count: number): Promise<unknown> {
-  const read = (): string[] => fs.readdirSync(test.data.path).filter((it) => it.includes("table-"));
-  return until(`${count} files`, read, ({ length }) => length === count);
+  return until(`${count} files`, () => tableFilesIn(test.data), ({ length }) => length === count);
 }
 
 function untilForgotten({ server }: ErasureServer): Promise<unknown> {

@@ -13,7 +13,7 @@ import {
   loadColumns,
   nightFile,
   table,
-  tableKeys,
+  tableFilesIn,
 } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -180,7 +180,8 @@ Deno.test("Accept selects Arrow, and long replies of both kinds arrive whole", a
 
 Deno.test("each failure has its status", async () => {
   using folder = new DataDirectory();
-  await using server = await startServer();
+  using data = new DataDirectory();
+  await using server = await startServer({ flags: data.flags("never") });
   await loadColumns(0, server, folder, { id: [1n], x: [1.5] });
   const cases: [string, unknown, RegExp][] = [
     ["/other/rows", { ids: [1] }, /^404 .*no such table/],
@@ -215,8 +216,11 @@ Deno.test("each failure has its status", async () => {
     await failureOf(server, ROWS, { ids: [1] }, { "content-type": "text/plain" }),
     /^415 /,
   );
-  await ask(server, "DEL", (await tableKeys(server)).find((key) => key.endsWith(":0"))!);
-  assert.match(await failureOf(server, ROWS, { ids: [1] }), /^500 .*is incomplete/);
+  const [fileName] = tableFilesIn(data);
+  await loadColumns(0, server, folder, { id: [1n], x: [1.5] });
+  Deno.truncateSync(`${data.path}/${fileName}`, 10);
+  await untilReply(server, /resident,0,.*resident,1/, "TABLE.INFO", "users");
+  assert.match(await failureOf(server, ROWS, { ids: [1], version: 1 }), /^500 .*cannot be read/);
   assert.equal((await jsonOf(server, "/users")).versions[0].bad_pages, 1);
 });
 
