@@ -40,7 +40,10 @@ export function writeDouble(bytes: Uint8Array, position: number, value: number):
   if (Number.isSafeInteger(value) && !Object.is(value, -0)) {
     return writeInteger(bytes, position, value);
   }
-  const size = Math.abs(value), scale = size < 1e9 ? 1e6 : 1e3, scaled = Math.round(size * scale);
+  const size = Math.abs(value);
+  // Nine places suffice for most float32, and a number below 1 then still has 32 bits.
+  const scale = size < 1 ? 1e9 : size < 1e9 ? 1e6 : 1e3;
+  const scaled = Math.round(size * scale);
   if (size >= 0.001 && scaled < SHORT_DECIMAL_LIMIT && scaled / scale === size) {
     if (value < 0) bytes[position++] = MINUS;
     return writeDecimal(bytes, position, scaled, scale);

@@ -52,11 +52,11 @@ function parseValues(c: CommandContext): RowRead | string {
 
 function run(c: CommandContext, read: RowRead | string): void {
   if (typeof read === "string") return c.reply.error(read);
-  runRead(c, read.output.build(readRows(c, read)), read.call.keys);
+  runRead(c, read.output.build(readRows(c, read)), () => read.call.keys);
 }
 
 /** Runs a read of these keys in time slices, and replies with its result. */
-export function runRead(c: CommandContext, work: WaitingWork<Finish>, keys: Names): void {
+export function runRead(c: CommandContext, work: WaitingWork<Finish>, keysOf: () => Names): void {
   if (finishInFirstSlice(c, work, SLICE_MS)) return;
   const { session, services: { messages: { tracking } } } = c;
   const isCached = session.tracking?.notesReads || session.tracking?.isBroadcast;
@@ -64,7 +64,7 @@ export function runRead(c: CommandContext, work: WaitingWork<Finish>, keys: Name
     finish(reply);
     if (!isCached) return;
     // The invalidation for a key that has changed meanwhile precedes the reply, so it is sent again.
-    const { view, starts, ends } = keys;
+    const { view, starts, ends } = keysOf();
     for (let i = 0; i < starts.length; i++) tracking.confirmRead(session, view, starts[i], ends[i]);
   });
   c.wait = Wait.forReply(QUERY, finished);

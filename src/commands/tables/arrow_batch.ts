@@ -73,7 +73,7 @@ export class ArrowBatch {
     for (const selected of rows.selection.columns) this.#addColumn(rows, selected);
     this.#addNode(count, 0);
     this.#addBuffer(0);
-    out.u8.set(rows.statuses.subarray(0, count), this.#addBuffer(count));
+    rows.copyStatuses(out.u8, this.#addBuffer(count));
     out.i32[rowCountAt] = count;
     out.i32[bodyBytesAt] = this.#end - this.#body;
     this.#out = NO_BYTES;

@@ -23,6 +23,9 @@ export interface IdArguments {
   readonly packedCount: number | null;
 }
 
+/** The number of an ID and its offsets, or null for the first. */
+export type IdMark = readonly number[] | null;
+
 export class IdReader {
   readonly count: number;
   readonly #ids: IdArguments;
@@ -64,15 +67,16 @@ export class IdReader {
   }
 
   /** The place to which `rewind()` returns. */
-  mark(): number[] {
-    return [this.#next, ...this.#offsets];
+  mark(): IdMark {
+    return this.#next === 0 ? null : [this.#next, ...this.#offsets];
   }
 
-  rewind([next, ...offsets]: readonly number[]): void {
-    this.#next = next;
-    offsets.forEach((offset, i) => {
-      this.#offsets[i] = offset;
-    });
+  rewind(mark: IdMark): void {
+    const { args, first } = this.#ids;
+    this.#next = mark?.[0] ?? 0;
+    for (let i = 0; i < this.#offsets.length; i++) {
+      this.#offsets[i] = mark?.[1 + i] ?? args.offsets[first + i];
+    }
   }
 
   /** Reads the next IDs, which are fewer than `countMax` if they are the last or very long. */

@@ -13,7 +13,7 @@ import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
 import { ReservedReply } from "../context/reserved_reply.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import { writeReadable } from "./readable_values.ts";
-import type { SelectedColumn } from "./selection.ts";
+import type { SelectedColumn, Selection } from "./selection.ts";
 import { expectedBytes, type OutputOrder, type TableOutput } from "./table_output.ts";
 
 /** About the most that a name and a value take in a reply, beyond their own bytes. */
@@ -23,12 +23,17 @@ const LIST_FACTOR = 6;
 const NO_BYTES = new Uint8Array(0);
 const list = new ListValue();
 
+interface MapPlan {
+  readonly names: readonly Uint8Array[];
+  /** About the most that a row takes without its values, and that a byte of those becomes. */
+  readonly rowBytes: number;
+  readonly valueFactor: number;
+}
+
 export class MapOutput extends ReservedReply implements TableOutput {
   readonly #writer: ReplyWriter;
   readonly #rowCount: number;
-  readonly #names: readonly Uint8Array[];
-  readonly #rowBytes: number;
-  readonly #valueFactor: number;
+  readonly #plan: MapPlan;
   /** The version's number, if the reply ends with it. */
   readonly #versionNumber: number | null;
   #doneCount: number = 0;
@@ -37,11 +42,8 @@ export class MapOutput extends ReservedReply implements TableOutput {
   constructor(order: OutputOrder, model: ReplyWriter, hasVersion: boolean) {
     const { owner, selection, rowCount, argumentBytes } = order;
     super(owner, argumentBytes);
-    const { columns } = selection;
-    selection.plan ??= columns.map(({ column }) => new TextEncoder().encode(column.name));
-    this.#names = selection.plan as Uint8Array[];
-    this.#rowBytes = this.#names.reduce((sum, { length }) => sum + length + CELL_BYTES, CELL_BYTES);
-    this.#valueFactor = columns.some(({ column }) => column.type.element) ? LIST_FACTOR : 1;
+    selection.plan ??= planOf(selection);
+    this.#plan = selection.plan as MapPlan;
     this.#rowCount = rowCount;
     this.#writer = model.createDetached!();
     this.#versionNumber = hasVersion ? order.versionNumber : null;
@@ -51,8 +53,8 @@ export class MapOutput extends ReservedReply implements TableOutput {
 
   makeRoom({ count, foundCount, valueBytes, selection }: GatheredRows): WaitingWork<string | null> {
     const mapCount = selection.live === null ? foundCount : count;
-    const neededBytes = this.#writtenBytes + mapCount * this.#rowBytes +
-      (count - mapCount) * "$-1\r\n".length + valueBytes * this.#valueFactor;
+    const neededBytes = this.#writtenBytes + mapCount * this.#plan.rowBytes +
+      (count - mapCount) * "$-1\r\n".length + valueBytes * this.#plan.valueFactor;
     if (neededBytes > this.#reservedBytes) {
       // A command that cannot wait must not fail for an estimate.
       const bytesMax = this.mayWait ? this.replyBytesMax : 0;
@@ -60,7 +62,7 @@ export class MapOutput extends ReservedReply implements TableOutput {
         neededBytes,
         this.#doneCount + count,
         this.#rowCount,
-        this.#rowBytes,
+        this.#plan.rowBytes,
         bytesMax,
       );
     }
@@ -69,6 +71,7 @@ export class MapOutput extends ReservedReply implements TableOutput {
 
   add(rows: GatheredRows): void {
     const writer = this.#writer;
+    const { names } = this.#plan;
     const { columns, live } = rows.selection;
     for (let row = 0; row < rows.count; row++) {
       const status = rows.statuses[row];
@@ -77,8 +80,8 @@ export class MapOutput extends ReservedReply implements TableOutput {
         continue;
       }
       writer.map(columns.length + (live === null ? 0 : 1));
-      for (const [i, name] of this.#names.entries()) {
-        writer.bulk(name, 0, name.length);
+      for (let i = 0; i < names.length; i++) {
+        writer.bulk(names[i], 0, names[i].length);
         this.#addCell(rows, row, columns[i]);
       }
       if (live === null) continue;
@@ -124,4 +127,13 @@ export class MapOutput extends ReservedReply implements TableOutput {
       else writeReadable(writer, type.element, rows.heap, list.startOf(i), list.startOf(i + 1));
     }
   }
+}
+
+function planOf({ columns }: Selection): MapPlan {
+  const names = columns.map(({ column }) => new TextEncoder().encode(column.name));
+  return {
+    names,
+    rowBytes: names.reduce((sum, { length }) => sum + length + CELL_BYTES, CELL_BYTES),
+    valueFactor: columns.some(({ column }) => column.type.element) ? LIST_FACTOR : 1,
+  };
 }

@@ -1,6 +1,5 @@
 // Writes a table's values for people, and for clients without Arrow.
-import { FLOAT_TEXT_BYTES_MAX, writeFloatText } from "../../bytes/float_text.ts";
-import { latin1 } from "../../bytes/latin1.ts";
+import { shortSingle } from "../../bytes/float_text.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import { isDecimal, isInteger, type ValueType, widthOf } from "../../tables/value_type.ts";
 import type { WordViews } from "../../tables/word_buffer.ts";
@@ -8,7 +7,6 @@ import { integerAt, numberReader } from "../../tables/number_values.ts";
 
 const DAY_MS = 86_400_000;
 const INT64_MAX: bigint = 2n ** 63n - 1n;
-const floatText = new Uint8Array(FLOAT_TEXT_BYTES_MAX);
 
 /** Writes the value in `[start, end)`, which is neither a null nor a list. */
 export function writeReadable(
@@ -22,12 +20,7 @@ export function writeReadable(
   if (name === "null") return writer.nil();
   if (name === "string" || name === "bytes") return writer.bulk(u8, start, end);
   if (name === "bool") return writer.boolean(u8[start] !== 0);
-  if (name === "float32") {
-    // The shortest decimal that gives the same float32.
-    const text = latin1(floatText.subarray(0, writeFloatText(view, start, 4, floatText, 0)));
-    const value = view.getFloat32(start, true);
-    return writer.double(Number.isFinite(value) ? Number(text) : value);
-  }
+  if (name === "float32") return writer.double(shortSingle(view.getFloat32(start, true)));
   if (name === "float16" || name === "float64") {
     return writer.double(numberReader(type, false)!(view, start));
   }

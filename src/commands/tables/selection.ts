@@ -64,6 +64,8 @@ export interface LiveSelection {
 
 export class Selection {
   readonly columns: readonly SelectedColumn[];
+  /** Those of them that are parts of the key. */
+  readonly keyColumns: readonly SelectedColumn[];
   readonly copy: CopyPlan;
   /** Null if no live column is selected. */
   readonly live: LiveSelection | null;
@@ -90,6 +92,7 @@ export class Selection {
       live.push({ selected, kind: column.type.name, stored: loaded });
       return selected;
     });
+    this.keyColumns = this.columns.filter(({ keyIndex }) => keyIndex !== NONE);
     this.#addStoredCells(stored);
     this.#addLiveCells(live);
     this.#addKeyCells();
@@ -150,8 +153,7 @@ export class Selection {
 
   /** A key's value comes from the call: an integer, or the start and the end of a string. */
   #addKeyCells(): void {
-    for (const selected of this.columns) {
-      if (selected.keyIndex === NONE) continue;
+    for (const selected of this.keyColumns) {
       selected.at = 4 * this.#words;
       if (isVariable(selected.column)) selected.startAt = selected.at + 4;
       this.#words += INTEGER_KEY_BYTES / 4;

@@ -46,9 +46,9 @@ export function parseCall(c: CommandContext): TableCall {
   let format: TableCall["format"] = null;
   let at = 2;
   while (at < argCount && !c.argIs(at, "IDS") && !c.argIs(at, "PACKED")) {
-    const word = formatAt(c, at);
+    const word: TableCall["format"] = format === null ? formatAt(c, at) : null;
     const value = word === null && at + 1 < argCount ? c.argInteger(at + 1) : NaN;
-    if (word !== null && format === null) {
+    if (word !== null) {
       format = word;
       at++;
     } else if (c.argIs(at, "VERSION") && number === 0 && value > 0) {
@@ -79,11 +79,18 @@ export function parseCall(c: CommandContext): TableCall {
     firstName,
     nameCount,
     format,
-    writer: format === null || format === "WITHVERSION" ? c.reply.createDetached!() : null,
+    writer: format === null || format === "WITHVERSION" ? modelOf(c.reply) : null,
     args: new ArgumentCopy(c),
     first: at + (isPacked ? 2 : 1),
     packedCount,
   };
+}
+
+/** The client's writer serves others between time slices. The model only creates writers, so it needs no buffer. */
+function modelOf(reply: ReplyWriter): ReplyWriter {
+  const model = reply.createDetached!();
+  model.out.close();
+  return model;
 }
 
 function formatAt(c: CommandContext, at: number): TableCall["format"] {

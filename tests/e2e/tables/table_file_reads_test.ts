@@ -50,26 +50,33 @@ function ioCount({ pid }: RunningServer, field: string): number {
   return Number(new RegExp(`^${field}: (\\d+)`, "m").exec(text)![1]);
 }
 
-for (const [method, env] of [["FFI", {}], ["the runtime", { MAYFLY_PUBLIC_RUNTIME: "1" }]] as const) {
-  Deno.test(`cached and uncached pages are read through ${method}, also in transactions`, LINUX, async () => {
-    using folder = new DataDirectory();
-    await using server = await start(folder, "8mb", env);
-    using client = await connect(server.port);
-    for (const shape of [SHORT_ROWS, LONG_ROWS]) {
-      await load(server, 1, shape, "--keep", "1");
-      assert.deepEqual(await residentVersions(server), []);
-      const before = await diskReads(server);
-      await readNight(server, WANTED, shape.rowCount);
-      assert.ok(await diskReads(server) >= before + WANTED.length);
-      for (const wanted of [WANTED, [7n]]) {
-        filesOf(folder).forEach(dropCached);
-        await readNight(server, wanted, shape.rowCount);
-        filesOf(folder).forEach(dropCached);
-        const replies = await client.pipeline([["MULTI"], arrowRead(wanted), ["EXEC"]]);
-        nightIn((replies.at(-1) as unknown[])[0], wanted, shape.rowCount);
+for (
+  const [method, env] of [["FFI", {}], ["the runtime", { MAYFLY_PUBLIC_RUNTIME: "1" }]] as const
+) {
+  Deno.test(
+    `cached and uncached pages are read through ${method}, also in transactions`,
+    LINUX,
+    async () => {
+      using folder = new DataDirectory();
+      await using server = await start(folder, "8mb", env);
+      using client = await connect(server.port);
+      for (const shape of [SHORT_ROWS, LONG_ROWS]) {
+        await ask(server, "FLUSHALL");
+        await load(server, 1, shape);
+        assert.deepEqual(await residentVersions(server), []);
+        const before = await diskReads(server);
+        await readNight(server, WANTED, shape.rowCount);
+        assert.ok(await diskReads(server) >= before + WANTED.length);
+        for (const wanted of [WANTED, [7n]]) {
+          filesOf(folder).forEach(dropCached);
+          await readNight(server, wanted, shape.rowCount);
+          filesOf(folder).forEach(dropCached);
+          const replies = await client.pipeline([["MULTI"], arrowRead(wanted), ["EXEC"]]);
+          nightIn((replies.at(-1) as unknown[])[0], wanted, shape.rowCount);
+        }
       }
-    }
-  });
+    },
+  );
 }
 
 Deno.test("most uncached pages are read directly, until the cache has them", LINUX, async () => {
@@ -92,30 +99,34 @@ Deno.test("most uncached pages are read directly, until the cache has them", LIN
   assert.equal(await addedBy("read_bytes"), 0);
 });
 
-Deno.test("uncached reads of many clients all end, although some leave and the file goes", LINUX, async () => {
-  using folder = new DataDirectory();
-  await using server = await start(folder);
-  await load(server, 1, SHORT_ROWS);
-  filesOf(folder).forEach(dropCached);
-  let isDone = false;
-  const readers = Array.from({ length: 12 }, async () => {
-    while (!isDone) {
-      {
-        using leaving = await connect(server.port);
-        await leaving.send(encodeCommand(arrowRead(WANTED)));
+Deno.test(
+  "uncached reads of many clients all end, although some leave and the file goes",
+  LINUX,
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await start(folder);
+    await load(server, 1, SHORT_ROWS);
+    filesOf(folder).forEach(dropCached);
+    let isDone = false;
+    const readers = Array.from({ length: 12 }, async () => {
+      while (!isDone) {
+        {
+          using leaving = await connect(server.port);
+          await leaving.send(encodeCommand(arrowRead(WANTED)));
+        }
+        await readNight(server, WANTED, SHORT_ROWS.rowCount);
       }
-      await readNight(server, WANTED, SHORT_ROWS.rowCount);
+    });
+    try {
+      await load(server, 2, SHORT_ROWS, "--keep", "1");
+    } finally {
+      isDone = true;
+      await Promise.all(readers);
     }
-  });
-  try {
-    await load(server, 2, SHORT_ROWS, "--keep", "1");
-  } finally {
-    isDone = true;
-    await Promise.all(readers);
-  }
-  await untilReply(server, /connected_clients:1\r/, "INFO", "clients");
-  assert.equal(await readNight(server, WANTED, SHORT_ROWS.rowCount), 2);
-});
+    await untilReply(server, /connected_clients:1\r/, "INFO", "clients");
+    assert.equal(await readNight(server, WANTED, SHORT_ROWS.rowCount), 2);
+  },
+);
 
 Deno.test("a damaged page fails only the reads that need it, from memory and from the file", async () => {
   using folder = new DataDirectory();
@@ -151,7 +162,10 @@ Deno.test("a truncated or missing file is an error, and the server goes on", asy
     return `${plain(alone)}`;
   };
   {
-    await using server = await startServer({ workers: 1, flags: [...folder.flags("interval"), "--maxmemory", "8mb"] });
+    await using server = await startServer({
+      workers: 1,
+      flags: [...folder.flags("interval"), "--maxmemory", "8mb"],
+    });
     await load(server, 1, SHORT_ROWS);
     await readNight(server, WANTED, SHORT_ROWS.rowCount);
     Deno.truncateSync(filesOf(folder)[0], 2 ** 20);
@@ -184,6 +198,8 @@ Deno.test("a worker keeps few files open, however many it reads", needsLinux("/p
     Deno.readLinkSync(`/proc/${server.pid}/fd/${name}`).includes("snapshot-table-");
   await until(
     "the oldest files are closed",
-    () => [...Deno.readDirSync(`/proc/${server.pid}/fd`)].filter(isTableFile).length <= TABLE_FILES_OPEN_MAX,
+    () =>
+      [...Deno.readDirSync(`/proc/${server.pid}/fd`)].filter(isTableFile).length <=
+      TABLE_FILES_OPEN_MAX,
   );
 });

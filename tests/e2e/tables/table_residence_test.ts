@@ -91,7 +91,14 @@ Deno.test("a version that fits only once is refreshed beside readers", async () 
 });
 
 Deno.test("a version displaces a full cache, whose writes then evict only keys", async () => {
-  const flags = ["--maxmemory", "32mb", "--cache-rule", "cache:* evict=yes"];
+  const flags = [
+    "--maxmemory",
+    "32mb",
+    "--maxmemory-policy",
+    "volatile-lru",
+    "--cache-rule",
+    "cache:* evict=yes",
+  ];
   await using server = await startServer({ workers: 2, flags });
   await writeAll(server, [...sets(1000), ...sets(35_000, "cache")]);
   await load(server, 1, 16);
@@ -123,7 +130,12 @@ Deno.test("a version gives way to each kind of write, and returns after a rest",
     await writeAll(server, commands);
     assert.deepEqual(await residentVersions(server), [], `${commands[0][0]}`);
     assert.equal(await readNight(server, SOME, ROWS), 1);
-    await ask(server, "EVAL", "for _, k in ipairs(redis.call('KEYS', 'key:*')) do redis.call('DEL', k) end", "0");
+    await ask(
+      server,
+      "EVAL",
+      "for _, k in ipairs(redis.call('KEYS', 'key:*')) do redis.call('DEL', k) end",
+      "0",
+    );
     // A load updates the tables at once.
     await load(server, 1, 0, "other");
     assert.deepEqual(await residentVersions(server), []);
