@@ -20,7 +20,15 @@ export async function measureLiveColumns(rowCount: number, readCount: number): P
     await using server = await startServer({ workers: 1, flags: ["--maxmemory", "2gb"] });
     using client = await connect(server.port);
     const declared = LIVE.map((name) => `${name}:${type}`).join();
-    await loadFloats(server, rowCount, "--live", "user:{id}", "--live-columns", declared);
+    await loadFloats(
+      server,
+      rowCount,
+      LOADED.length,
+      "--live",
+      "user:{id}",
+      "--live-columns",
+      declared,
+    );
     for (let first = 0; first < rowCount; first += ID_COUNT) {
       await client.pipeline(Array.from({ length: ID_COUNT }, (_, i) => {
         return ["HSET", `user:${first + i}`, ...LIVE.flatMap((name) => [name, textOf()])];

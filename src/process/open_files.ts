@@ -4,7 +4,7 @@
 // 10,000 clients would take 0.1 s and 5 MB. Startup therefore probes only enough to find the usual
 // limits of 256 and 1024, and the rest is probed as clients connect.
 import type { Config } from "../config/config.ts";
-import { DISK_READS_MAX, LINGERING_SOCKETS_MAX } from "../limits.ts";
+import { DISK_READS_MAX, LINGERING_SOCKETS_MAX, TABLE_FILES_OPEN_MAX } from "../limits.ts";
 import { countSpareFiles } from "../runtime/file_table.ts";
 import type { ClientCapacity } from "./worker_messages.ts";
 
@@ -109,6 +109,11 @@ export function clientsAllowed(
   const reserved = reservedFiles(capacity);
   const found = countFiles(clientsMax - connected + reserved);
   return Math.min(clientsMax, Math.max(capacity.clientsMax, found - reserved + connected));
+}
+
+/** Returns how many files of tables a worker may keep open. A low limit has no descriptors to spare. */
+export function tableFilesMax({ filesMax }: ClientCapacity): number {
+  return filesMax === null ? TABLE_FILES_OPEN_MAX : 1;
 }
 
 function reservedFiles({ httpMax, lingeringMax }: ClientCapacity): number {

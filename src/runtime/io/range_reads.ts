@@ -17,7 +17,8 @@ const BATCH_RANGES_MAX = 256;
 const MISSING_RANGES_MAX = 64;
 /** A smaller batch always uses the cache, and so keeps the ranges that are read most in it. */
 const DIRECT_RANGES_MIN = 8;
-const DIRECT_READS_MAX = 1024;
+/** Each direct batch in flight has its own descriptor. */
+const DIRECT_BATCHES_OPEN_MAX = 4;
 /** Each batch through the cache is followed by this many direct ones. */
 const DIRECT_BATCHES_MAX = 4;
 /** The share of misses is a moving mean over about this many ranges. */
@@ -81,7 +82,7 @@ export class RangeReads {
   /** It is null once AIO has been tried. */
   #loop: EventLoop | null;
   #direct: FileReads | null = null;
-  #directCount: number = 0;
+  #openCount: number = 0;
 
   /** `allocate` returns memory that starts at a multiple of eight. */
   constructor(
@@ -165,11 +166,13 @@ export class RangeReads {
   /** Returns a descriptor for one batch, or null if that should use the cache. */
   #openDirect({ path }: RangeFile, record: CacheRecord, count: number): number | null {
     if (!record.prefersDirect || count < DIRECT_RANGES_MIN) return null;
-    if (this.#directCount + count > DIRECT_READS_MAX) return null;
+    if (this.#openCount === DIRECT_BATCHES_OPEN_MAX) return null;
     const loop = this.#loop;
     this.#loop = null;
     try {
-      if (loop !== null) this.#direct = new FileReads(loop, DIRECT_READS_MAX);
+      if (loop !== null) {
+        this.#direct = new FileReads(loop, DIRECT_BATCHES_OPEN_MAX * BATCH_RANGES_MAX);
+      }
       if (this.#direct !== null && path !== null) return fs.openSync(path, fs.constants.O_DIRECT);
     } catch {
       // AIO or direct I/O is not allowed, or the file has been deleted.
@@ -193,13 +196,13 @@ export class RangeReads {
     let at = BLOCK_BYTES - addressOf(memory) % BLOCK_BYTES;
     batch.memory = memory;
     record.noteDirect();
-    this.#directCount += spans.length;
+    this.#openCount++;
     const counts = await Promise.all(spans.map((span, i) => {
       starts.push(at + heads[i]);
       at += span;
       return this.#direct!.read(fd, memory.subarray(at - span, at), offsets[i] - heads[i]);
     }));
-    this.#directCount -= spans.length;
+    this.#openCount--;
     fs.closeSync(fd);
     if (counts.some((count) => count < 0 && count !== -EAGAIN)) record.allowsDirect = false;
     // The pool's reads may block, and their errors have a message.

@@ -3,7 +3,6 @@
 // Without persistence, the files are unlinked. Deno lets no thread use another's descriptor, so every
 // worker opens such a file before it loses its name, and keeps it open until it is deleted.
 import type { OpenTableFile, TableFolder } from "../../commands/tables/table_folder.ts";
-import { TABLE_FILES_OPEN_MAX } from "../../limits.ts";
 import type { Bus } from "../../process/bus.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { TableError, unreadableFile } from "../../tables/table_error.ts";
@@ -37,8 +36,13 @@ export class WorkerFolder implements TableFolder {
   readonly #listeners: ((fileName: string) => void)[] = [];
   readonly #spareBuffers: Uint8Array[] = [];
 
-  /** `path` is the data directory, or null without persistence. */
-  constructor(readonly path: string | null, bus: Bus, readonly store: BoundedStore) {
+  /** `path` is the data directory, or null without persistence. `openMax` named files stay open. */
+  constructor(
+    readonly path: string | null,
+    readonly openMax: number,
+    bus: Bus,
+    readonly store: BoundedStore,
+  ) {
     bus.answer("table-file", (event) => this.#follow(event as FileEvent));
   }
 
@@ -84,7 +88,7 @@ export class WorkerFolder implements TableFolder {
 
   #openNamed(fileName: string): Descriptor {
     if (this.path === null) throw unreadableFile(fileName, "it does not exist");
-    if (this.#descriptors.size >= TABLE_FILES_OPEN_MAX) {
+    if (this.#descriptors.size >= this.openMax) {
       this.#close(this.#descriptors.keys().next().value!);
     }
     try {

@@ -41,7 +41,7 @@ function functionCount({ store: { functions } }: MetricSource): number {
 // deno-fmt-ignore
 export const MEMORY_GROUPS: readonly MetricGroup[] = [
   section("Memory", [
-    { help: "Memory used by keys, values and the index.", read: used, info: withHuman("used_memory"),
+    { help: "Memory used by keys, values, the index and tables.", read: used, info: withHuman("used_memory"),
       stats: { used_memory_bytes: plain, used_memory_mb: (bytes) => bytes / 1024 ** 2 },
       prometheus: "mayfly_memory_used_bytes", history: "usedBytes", dashboard: "memory.usedBytes" },
     { help: "Resident memory of the process.", read: (s) => s.rssBytes, info: withHuman("used_memory_rss"), stats: "rss_bytes",
@@ -51,6 +51,8 @@ export const MEMORY_GROUPS: readonly MetricGroup[] = [
     { read: (s) => ratio(used(s), peak(s)), info: { used_memory_peak_perc: percent } },
     { help: "Memory of the index.", read: total("indexBytes"), info: { used_memory_overhead: plain, used_memory_index: plain },
       prometheus: "mayfly_memory_index_bytes", dashboard: "memory.indexBytes" },
+    { help: "Memory of the resident versions of tables, which gives way to writes.", read: total("residentBytes"),
+      info: "used_memory_tables", prometheus: "mayfly_memory_tables_bytes" },
     { read: dataset, info: "used_memory_dataset" },
     { read: (s) => ratio(dataset(s), used(s)), info: { used_memory_dataset_perc: percent } },
     { help: "Memory available to the process. In a container, its limit.",

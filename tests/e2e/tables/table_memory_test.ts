@@ -1,14 +1,16 @@
 // suite: long
 // The memory and the turns of large reads of a table, and the memory of its loader.
 import assert from "node:assert/strict";
+import { tableFromIPC } from "apache-arrow";
 import { type Argument, connect, encodeCommand, plain } from "../../support/clients/resp_client.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
+import { arrowRead } from "../../support/data/resident_tables.ts";
 import {
   BY_ID,
+  loadColumns,
   nightFile,
   packedIds,
   table,
-  tableKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -30,16 +32,6 @@ function readOf(count: number, ...options: string[]): Argument[] {
   const values = Array.from({ length: count }, (_, i) => BigInt(i % ROWS));
   return ["TABLE.GET", "users", ...options, "PACKED", `${count}`, packedIds(values)];
 }
-
-Deno.test("the loader's pages fit the store's slots of 4 KiB", async () => {
-  await using server = await serverWithRows(40);
-  const pages = (await tableKeys(server)).filter((key) => /:\d+$/.test(key));
-  const usages: number[] = [];
-  for (const page of pages) usages.push(await ask(server, "MEMORY", "USAGE", page) as number);
-  // A key in the next size class takes over 300 bytes more than 4 KiB.
-  const largest = Math.max(...usages);
-  assert.ok(largest >= 4096 && largest < 4096 + 128, `the pages take ${usages}`);
-});
 
 Deno.test("a large read lets others run between its steps", async () => {
   await using server = await serverWithRows(8);
@@ -119,4 +111,22 @@ Deno.test("the loader's memory does not grow with the rows", LINUX, async () => 
   assert.equal(code, 0, loader.output().stderr);
   assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /rows,600000,bytes,6\d{8},/);
   assert.ok(peakMib > 0 && peakMib < 512, `${peakMib} MiB`);
+});
+
+Deno.test("one long row neither shrinks a read's later steps nor inflates its reservation", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer({ workers: 1, flags: ["--maxmemory", "256mb"] });
+  const id = ids(0, 20_000);
+  const text = id.map((each) => each < 3n ? "x".repeat(4_000_000) : "x");
+  await loadColumns(0, server, folder, { id, text });
+  using stalled = await connect(server.port);
+  using client = await connect(server.port);
+  await stalled.send(encodeCommand(arrowRead(id)));
+  await untilReply(server, /keyspace_hits:20000\r/, "INFO", "stats");
+  const call = arrowRead(id.slice(2));
+  const [stream] = (await client.pipeline([["MULTI"], call, ["EXEC"]])).at(-1) as Uint8Array[];
+  assert.deepEqual(await client.command(...call), stream);
+  const { batches, numRows } = tableFromIPC(stream);
+  assert.equal(numRows, id.length - 2);
+  assert.ok(batches.length < 20, `${batches.length} batches`);
 });

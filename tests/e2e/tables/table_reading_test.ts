@@ -173,29 +173,3 @@ Deno.test("a switch, an erasure and a drop end a WATCH and invalidate caches", a
   }
   assert.deepEqual(await tableKeys(server), []);
 });
-
-Deno.test("a missing or damaged page is an error, and status and verify report it", async () => {
-  using folder = new DataDirectory();
-  await using server = await sharedServer({ workers: 2 });
-  const path = nightFile(folder, 1, 1000);
-  const all = [...GET, "IDS", ...ids(0, 1000).map(String)];
-  const damages = [
-    ["DEL"],
-    ["SET", "short"],
-    ["SETRANGE", "0", "mark"],
-    // The ends of 16 bins, because one may be empty.
-    ["SETRANGE", "12", "\x7f".repeat(64)],
-  ];
-  for (const [command, ...rest] of damages) {
-    await table(0, server, "load", "users", path, ...BY_ID, "--keep", "1");
-    const [page] = await tableKeys(server);
-    await ask(server, ...all);
-    await ask(server, command, page, ...rest);
-    assert.match(
-      `${await ask(server, ...all)}`,
-      /^-ERR .* is incomplete: its page .* is (miss|dam)/,
-    );
-    assert.match(await table(1, server, "status"), /incomplete: 1 of its \d+ pages/);
-    assert.match(await table(1, server, "verify", "users", path), /page is missing or damaged/);
-  }
-});

@@ -1,6 +1,10 @@
 // The text of a float cell is short, and reads as the same float.
 import assert from "node:assert/strict";
-import { FLOAT_TEXT_BYTES_MAX, writeFloatText } from "../../../src/bytes/float_text.ts";
+import {
+  FLOAT_TEXT_BYTES_MAX,
+  shortSingle,
+  writeFloatText,
+} from "../../../src/bytes/float_text.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const RUNS = 20_000;
@@ -39,4 +43,15 @@ Deno.test("a large float32 has the digits that toPrecision() gives", () => {
     assert.equal(textOf(Float32Array.of(value)), String(expected));
   });
   fc.assert(property, { numRuns: RUNS });
+});
+
+Deno.test("shortSingle() returns the number of a float32's text", () => {
+  const view = new DataView(new ArrayBuffer(4));
+  const text = new Uint8Array(32);
+  for (let bits = 0; bits < 2 ** 32; bits += 65_521) {
+    view.setUint32(0, bits, true);
+    const value = view.getFloat32(0, true);
+    const written = String.fromCharCode(...text.subarray(0, writeFloatText(view, 0, 4, text, 0)));
+    assert.equal(shortSingle(value), Number.isFinite(value) ? Number(written) : value);
+  }
 });
