@@ -49,7 +49,6 @@ import { forbidBlocking, LockQueue, setCounting, Store, type StoreMemory } from 
 import { SharedVersions } from "../process/shared_versions.ts";
 import { unusedPasswordWarning } from "../acl/configured_password.ts";
 import { SharedUsers } from "../acl/shared_users.ts";
-import { parseFileName } from "../tables/file_format.ts";
 import { DirectoryDisk, logBytesOf } from "../wal/disk/disk.ts";
 import { REQUEST_STOP } from "../wal/wal_state.ts";
 import { recover } from "../wal/recovery/recovery.ts";
@@ -392,12 +391,6 @@ function loadDirectory(
     throw new Error(`${dataDir} is a backup of group ${manifest.group}, not of group ${group}`);
   }
   if (!isBackup && (group !== 1 || logBytesOf(dataDir) === 0)) return null;
-  if (disk.list().some((name) => parseFileName(name) !== null)) {
-    throw new Error(
-      `${dataDir} has the files of tables, which a cluster cannot take over: start it as a ` +
-        "standalone server, run mayfly export, and import that file into a cluster with an empty --data-dir",
-    );
-  }
   const replay = new ExpiringReplay(disk, store, loader, maxmemoryBytes, Date.now());
   const result = recover(disk, replay);
   if ("error" in result) throw new Error(`${dataDir}: ${result.error}`);

@@ -5,7 +5,7 @@ import { fileBytesOf, type FileDescription } from "../../tables/file_format.ts";
 import { fileIdOf, manifestBytes } from "../../tables/manifest.ts";
 import { FILES_FORMAT } from "../../tables/stored_json.ts";
 import { randomId } from "../../tables/table_keys.ts";
-import type { Words } from "./log_reader.ts";
+import { textOf, type Words } from "./log_reader.ts";
 import type { CopiedTable } from "./table_spool.ts";
 
 const RENEWAL_MS = 2000;
@@ -53,7 +53,7 @@ export class TableRestore {
       pageCount,
       bytes: fileBytesOf(descriptions[index]),
     }));
-    await this.#step("CREATE", ...versions.map(({ bytes }) => `${bytes}`));
+    await this.#create(versions.map(({ bytes }) => `${bytes}`));
     const allBytes = versions.reduce((sum, { bytes }) => sum + bytes, 0);
     let doneBytes = 0;
     for (const [index, version] of copied.entries()) {
@@ -68,6 +68,12 @@ export class TableRestore {
       "RESTORE",
       manifestBytes({ ...manifest, format: FILES_FORMAT, versions, claim: null }),
     );
+  }
+
+  /** The server may first drop old versions, one in each call. */
+  async #create(lengths: readonly string[]): Promise<void> {
+    const reply = await this.#step("CREATE", ...lengths);
+    if (Array.isArray(reply) && textOf(reply[0]) === "DROPPED") await this.#create(lengths);
   }
 
   async #pause(): Promise<void> {

@@ -6,6 +6,8 @@ import { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { runPaced, type WaitingWork } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import type { Session } from "../../session.ts";
+import { manifestsAdded } from "../../store/store.ts";
+import { TableError } from "../../tables/table_error.ts";
 import { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
 import { askManager } from "../tables/manager_requests.ts";
@@ -26,6 +28,8 @@ export class RdbTransfer {
   readonly #context: CommandContext;
   readonly #session: Session;
   #hasBegunFile = false;
+  /** Whether the tables' files are kept, so that those of the point in time can be read later. */
+  #holdsFiles = false;
 
   constructor({ store, services, runners }: Server, session: Session) {
     this.#context = new CommandContext(store, services, null, runners);
@@ -41,7 +45,6 @@ export class RdbTransfer {
     const keepalive = setInterval(() => this.#push(encoder.encode("\n")), KEEPALIVE_MS);
     try {
       await previous;
-      await using _files = await this.#holdTableFiles();
       using spool = new KeySpool(await services.prepareScratchFile!());
       const state = await this.#copy(spool, { ...ALL_KEYS, ...selection });
       clearInterval(keepalive);
@@ -52,15 +55,8 @@ export class RdbTransfer {
       if (!this.#hasBegunFile) this.#push(encoder.encode(`-ERR ${problem}\r\n`));
     } finally {
       clearInterval(keepalive);
+      if (this.#holdsFiles) await askManager(services, "release").catch(TableError.from);
     }
-  }
-
-  /** Keeps the files that the manifests name at the point in time, whatever happens to their tables. */
-  async #holdTableFiles(): Promise<AsyncDisposable | null> {
-    const { services } = this.#context;
-    if (services.cluster !== null) return null;
-    await askManager(services, "hold");
-    return { [Symbol.asyncDispose]: () => askManager(services, "release") };
   }
 
   /** Fills the spool. Returns null if the client has disconnected. */
@@ -78,11 +74,15 @@ export class RdbTransfer {
   }
 
   async #runCopy(copy: PointInTimeCopy): Promise<ServerState | null> {
-    const { services, runners } = this.#context;
+    const { store, services, runners } = this.#context;
     // One time for the whole copy, so that nothing expires in the middle of a value. The file has
     // the expiry times of keys that expire later.
     this.#context.nowMs = runners.clock.nowMs();
     while (!this.#session.isClosing) {
+      if (!this.#holdsFiles && services.cluster === null && store.shards.some(manifestsAdded)) {
+        await askManager(services, "hold");
+        this.#holdsFiles = true;
+      }
       const step = copy.advance();
       if (services.settings.state === ProcessState.STARTING) {
         throw new Error("this node is reloading its data");

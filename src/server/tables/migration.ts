@@ -9,7 +9,6 @@ import { toWallMs } from "../../clock.ts";
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
-import { keyOf } from "../../keyspace/bulk_delete.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { SECOND_MS } from "../../runtime/second_timer.ts";
 import { record, type Shard } from "../../store/store.ts";
@@ -105,9 +104,10 @@ export class Migration {
     const { store, services: { settings } } = this.host.engine;
     const keys: string[] = [];
     const visit = (shard: Shard, ref: number): void => {
-      const key = keyOf(shard, ref);
-      if (record.databaseOf(shard, ref) !== database || !isTableKey(key, 0, key.length)) return;
-      const text = latin1(key);
+      const start = record.keyStartOf(shard, ref);
+      const end = start + record.keyBytesOf(shard, ref);
+      if (record.databaseOf(shard, ref) !== database || !isTableKey(shard.u8, start, end)) return;
+      const text = latin1(shard.u8.subarray(start, end));
       const parts = parseTableKey(text);
       if (parts?.id !== undefined && names.has(parts.name)) keys.push(text);
     };

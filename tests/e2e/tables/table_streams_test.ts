@@ -166,6 +166,20 @@ Deno.test("a restore that does not fit changes nothing, and stops a start", asyn
   assert.equal(await nightOf(started, ROW_COUNT), 1);
 });
 
+Deno.test("a restore drops the versions before the rollback if they are in the way", async () => {
+  using data = new DataDirectory();
+  using folder = new DataDirectory();
+  const file = `${folder.path}/dump.rdb`;
+  await using server = await start(data, "--table-disk-limit", "1536kb");
+  for (const night of [1, 2, 3]) {
+    await table(0, server, "load", "users", nightFile(folder, night, ROW_COUNT, 200), ...BY_ID);
+    if (night === 1) await exports(0, server, file);
+  }
+  await imports(0, server, file, "--replace");
+  await server.untilLogged(/dropped version 1 to make room/);
+  assert.deepEqual([await statesOf(server), await nightOf(server, ROW_COUNT)], ["1 served", 1]);
+});
+
 Deno.test(
   "0.12.0 starts from an export with two versions",
   needsCommit(RELEASE_COMMIT),
