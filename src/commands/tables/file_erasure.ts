@@ -35,12 +35,12 @@ let runningGroup: Group | null = null;
 export const ERASE_FROM_FILES: Required<Change> = {
   prepare(c: CommandContext): boolean {
     if (c.isInTransaction || c.batch === groupBatch) return true;
-    replyAfter(c, new Erasure(c).inGroups());
+    replyAfter(c, new Erasure(c, true).inGroups());
     return false;
   },
 
   run(c: CommandContext): void {
-    if (c.batch !== groupBatch) return new Erasure(c).atOnce(c);
+    if (c.batch !== groupBatch) return new Erasure(c, false).atOnce(c);
     const outcome = hideRows(c, runningGroup!.findings);
     if (outcome === null) return;
     runningGroup!.outcome = outcome;
@@ -56,14 +56,14 @@ class Erasure {
   readonly #skipped = new Set<string>();
   #count: number = 0;
 
-  constructor(c: CommandContext) {
+  constructor(c: CommandContext, mayWait: boolean) {
     const { store, services, runners, session } = c;
     this.#c = { store, services, runners, session };
     this.#search = new ErasureSearch(
       services,
       nameAt(c, 1),
       new ArgumentCopy(c),
-      !c.isInTransaction,
+      mayWait,
     );
   }
 

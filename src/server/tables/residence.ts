@@ -74,7 +74,7 @@ export class Residence {
       if (served.has(fileName)) held.keptUntilMs = 0;
       if (held.pages.isFreed) this.#giveUp(fileName, "its memory was needed");
       else if (served.has(fileName)) this.#noteServed(fileName);
-      else if (held.keptUntilMs <= nowMs) this.#drop(fileName, "it is no longer served");
+      else if (held.keptUntilMs <= nowMs) this.#drop(fileName, "its file is no longer served");
     }
     for (const fileName of this.#rests.keys()) {
       if (!served.has(fileName)) this.#rests.delete(fileName);
