@@ -1,6 +1,6 @@
 // The import of an RDB file at startup. It runs in a worker and is loaded on demand.
 import { CommandBatch } from "./command_batch.ts";
-import { type RestoreHost, restoreTables, type RunCommands } from "./dump_tables.ts";
+import { type RestoreHost, restoreTables } from "./dump_tables.ts";
 import { addCommand } from "./import_commands.ts";
 import { openFile } from "./file_source.ts";
 import { DIALECT_NOTE, type LargeKey } from "./import_source.ts";
@@ -28,7 +28,9 @@ const decoder = new TextDecoder();
 export interface ImportHost extends RestoreHost {
   readonly settings: Settings;
   readonly store: Store;
-  readonly run: RunCommands;
+  /** Runs commands and returns their replies in RESP2. */
+  run(commands: readonly Uint8Array[][]): Promise<Uint8Array>;
+  yieldToClients(): Promise<void>;
   /** Opens the temporary file for the tables' strings. */
   openScratchFile(): SpoolFile;
 }

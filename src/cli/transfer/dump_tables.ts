@@ -1,22 +1,22 @@
 // Restores the tables of the RDB file that a server imports at startup.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import { counted } from "../../config/counted.ts";
 import { TableError } from "../../tables/table_error.ts";
+import { randomId } from "../../tables/table_keys.ts";
+import type { RawReply } from "../client/connection.ts";
+import { type ClaimClient, LoadClaim } from "../tables/versions/load_claim.ts";
 import type { Words } from "./log_reader.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
-import { type RestoreLink, TableRestore } from "./table_restore.ts";
+import { restoreEach, restoreTable } from "./table_restore.ts";
 import type { CopiedTable, SpooledTable, TableSpool } from "./table_spool.ts";
 
-/** Small tables wait mostly for the syncs of their files, which can overlap. */
-const CLIENTS = 8;
-const decoder = new TextDecoder();
-
-/** Runs commands as one client, and returns their replies in RESP2. */
-export type RunCommands = (commands: readonly Words[]) => Promise<Uint8Array>;
-
 export interface RestoreHost {
-  connect(): RunCommands;
+  /** Runs a command, and returns its reply as JSON has it. Calls may overlap. */
+  ask(
+    database: number,
+    command: Words,
+  ): Promise<{ readonly result: unknown } | { readonly error: string }>;
   reportAlive(): void;
-  yieldToClients(): Promise<void>;
 }
 
 /**
@@ -28,24 +28,19 @@ export async function restoreTables(
   spool: TableSpool,
   skipped: SkippedKeys,
 ): Promise<number> {
-  const tables = spool.tables.values();
   let count = 0;
-  await Promise.all(Array.from({ length: CLIENTS }, async () => {
-    const link = linkTo(host);
-    for (const table of tables) {
-      const { name, database } = table;
-      const copied = openOrReport(spool, table, skipped);
-      if (copied === null || copied.versions.length === 0) continue;
-      const damagedCount = await link.ask(["SELECT", `${database}`])
-        .then(() => new TableRestore(link, name, copied).run())
-        .catch((error) => {
-          throw new Error(`the table '${name}': ${TableError.from(error).message}`);
-        });
-      count++;
-      const pages = counted(damagedCount, "missing or damaged page");
-      if (damagedCount > 0) skipped.add(`the table has ${pages}`, name, database);
-    }
-  }));
+  await restoreEach(spool, async (table) => {
+    const { name, database } = table;
+    const copied = openOrReport(spool, table, skipped);
+    if (copied === null || copied.versions.length === 0) return;
+    await using claim = new LoadClaim(clientOf(host, database), name, randomId(), false);
+    const damagedCount = await restoreTable(claim, copied, host.reportAlive).catch((error) => {
+      throw new Error(`the table '${name}': ${(error as Error).message}`);
+    });
+    count++;
+    const pages = counted(damagedCount, "missing or damaged page");
+    if (damagedCount > 0) skipped.add(`the table has ${pages}`, name, database);
+  });
   return count;
 }
 
@@ -62,16 +57,19 @@ function openOrReport(
   }
 }
 
-function linkTo(host: RestoreHost): RestoreLink {
-  const run = host.connect();
+function clientOf(host: RestoreHost, database: number): ClaimClient {
   return {
-    async ask(command: Words): Promise<void> {
-      const reply = decoder.decode(await run([command]));
-      if (reply[0] === "-") throw TableError.of(reply.slice(1).trimEnd());
-    },
-    pause(): Promise<void> {
-      host.reportAlive();
-      return host.yieldToClients();
+    target: { map: null },
+    async ask(_name: string, command: Words): Promise<RawReply> {
+      // A command that waits reads its arguments again, when the next chunk may have replaced them.
+      const reply = await host.ask(database, command.map((word) => word.slice()));
+      if ("error" in reply) throw TableError.of(reply.error);
+      return rawReplyOf(reply.result);
     },
   };
+}
+
+function rawReplyOf(value: unknown): RawReply {
+  if (Array.isArray(value)) return value.map(rawReplyOf);
+  return typeof value === "string" ? latin1Bytes(value) : value as RawReply;
 }

@@ -9,7 +9,7 @@ import type { TableHost } from "./table_host.ts";
 
 /** Each call has a client of its own, so calls may overlap. `database` is its number as clients see it. */
 export async function askInternally(
-  { engine, fail }: TableHost,
+  { engine, fail }: Pick<TableHost, "engine" | "fail">,
   database: number,
   command: Command,
 ): Promise<{ readonly result: unknown } | { readonly error: string }> {

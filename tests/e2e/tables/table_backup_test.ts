@@ -8,16 +8,16 @@ import {
   expectNight,
   exports,
   manifestOf,
-  statesOf,
   stringsIn,
-  tableFilesIn,
   untilNoStrings,
 } from "../../support/data/stored_tables.ts";
 import {
   BY_ID,
   nightFile,
   nightOf,
+  statesOf,
   table,
+  tableFilesIn,
   tableKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needs, needsAll } from "../../support/needs.ts";
@@ -30,7 +30,7 @@ import { type RunningServer, startServer } from "../../support/servers/server.ts
 
 const ROW_COUNT = 2000;
 const KEPT_COUNT = 1990;
-const STATES = "1 previous, 2 served, 3 rolled back, 4 staged";
+const STATES = ["1 previous", "2 served", "3 rolled back", "4 staged"];
 const MANIFEST = "mayfly-table:users:{users}";
 const CLAIM_ID = "0123456789abcdef";
 
@@ -63,7 +63,7 @@ async function fill(server: Server, folder: DataDirectory): Promise<void> {
 }
 
 async function expectRestored(server: Server, source: Server): Promise<void> {
-  assert.equal(await statesOf(server), STATES);
+  assert.deepEqual(await statesOf(server), STATES);
   for (const n of [1, 2, 3, 4]) await expectNight(server, ["users", n], n, KEPT_COUNT, ROW_COUNT);
   const [actual, expected] = await Promise.all([server, source].map(async (each) => {
     const { format, maxAgeS, versions } = await manifestOf(each);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { slotOf } from "../../../src/bytes/slots.ts";
 import { ServerBackup } from "../../../src/cli/transfer/server_backup.ts";
-import { connect } from "../../support/clients/resp_client.ts";
+import { connect, plain } from "../../support/clients/resp_client.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { imports } from "../../support/data/parquet_files.ts";
 import {
@@ -17,7 +17,7 @@ import {
 import { needs } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { runHere, type ToolRun } from "../../support/servers/tool_run.ts";
 
 const ROW_COUNT = 6000;
@@ -61,6 +61,20 @@ async function twoGroups(
 async function expectWhole(server: RunningServer, night: number): Promise<void> {
   await table(0, server, "status", "users");
   assert.equal(await nightOf(server, ROW_COUNT), night);
+}
+
+/** Returns the strings in a group's backup. A server on it would take its part of a table for a damaged one. */
+async function stringsOfGroup(path: string): Promise<Map<string, string | Uint8Array>> {
+  const { stdout } = await runMayfly(["wal", "dump", path]);
+  const strings = new Map<string, string | Uint8Array>();
+  for (const line of stdout.split("\n").filter(Boolean)) {
+    const { effect, key, value } = JSON.parse(line);
+    if (effect === "remove") strings.delete(key);
+    if (effect === "put") {
+      strings.set(key, value.base64 ? Uint8Array.fromBase64(value.base64) : value);
+    }
+  }
+  return strings;
 }
 
 /** Runs a tool that reads the groups in turn, and changes the table after the first one's file. */
@@ -189,33 +203,36 @@ Deno.test("backups during loads and drops restore whole tables", needs("nats-ser
     else assert.match(error, PARTIAL);
   }
   await changes;
+  await using server = await startServer();
   for (const backup of backups) {
     // A server that has the keys of both groups reads the table as the restored cluster would.
-    await using server = await startServer();
-    for (const group of [1, 2]) {
-      const flags = ["--persistence", "on", "--data-dir", `${backup}/group-${group}`];
-      await using part = await startServer({ flags });
-      const keys = await tableKeys(part);
-      using from = await connect(part.port);
-      using to = await connect(server.port);
-      const values = await from.pipeline(keys.map((key) => ["GET", key])) as Uint8Array[];
-      await to.pipeline(keys.map((key, i) => ["SET", key, values[i]]));
-    }
-    assert.doesNotMatch(`${await ask(server, "TABLE.INFO", "users")}`, /bad_pages,[1-9]/);
+    const parts = await Promise.all(
+      [1, 2].map((group) => stringsOfGroup(`${backup}/group-${group}`)),
+    );
+    using client = await connect(server.port);
+    const strings = parts.flatMap((part) => [...part]).map((pair) => ["SET", ...pair]);
+    const transaction = [["MULTI"], ["FLUSHALL"], ...strings, ["TABLE.INFO", "users"], ["EXEC"]];
+    const replies = await client.pipeline(transaction);
+    assert.doesNotMatch(`${plain(replies.at(-1)!)}`, /bad_pages,[1-9]|missing/);
   }
 });
 
-Deno.test("an import serves no table that the target has not taken whole", async () => {
-  using folder = new DataDirectory();
-  await using source = await startServer();
-  await using target = await startServer();
-  await load(source, folder, 2);
-  await load(target, folder, 1);
-  await ask(target, "ACL", "SETUSER", "default", "resetkeys", "~*[^1]");
-  const text = await imports(1, target, `redis://127.0.0.1:${source.port}`, "--replace");
-  assert.match(text, /keys of the table were skipped, so it is not served/);
-  await expectWhole(target, 1);
-});
+Deno.test(
+  "an import serves no table that a cluster has not taken whole",
+  needs("nats-server"),
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    await using source = await startServer();
+    const target = await cluster.primary([await cluster.add()]);
+    await load(source, folder, 2);
+    await load(target, folder, 1);
+    await ask(target, "ACL", "SETUSER", "default", "resetkeys", "~*[^1]");
+    const text = await imports(1, target, `redis://127.0.0.1:${source.port}`, "--replace");
+    assert.match(text, /keys of the table were skipped, so it is not served/);
+    await expectWhole(target, 1);
+  },
+);
 
 Deno.test(
   "an import puts no table into a cluster below its level",

@@ -3,14 +3,15 @@
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
 import { imports } from "../../support/data/parquet_files.ts";
+import { expectNight, exports, manifestOf } from "../../support/data/stored_tables.ts";
 import {
-  expectNight,
-  exports,
-  manifestOf,
+  BY_ID,
+  nightFile,
+  nightOf,
   statesOf,
+  table,
   tableFilesIn,
-} from "../../support/data/stored_tables.ts";
-import { BY_ID, nightFile, nightOf, table } from "../../support/data/versioned_tables.ts";
+} from "../../support/data/versioned_tables.ts";
 import { needs, needsUnix } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -94,7 +95,7 @@ Deno.test(
     assert.equal(code, 0);
     {
       await using restored = await start(backup);
-      assert.equal(await statesOf(restored), "1 previous, 2 served");
+      assert.deepEqual(await statesOf(restored), ["1 previous", "2 served"]);
       for (const n of [1, 2]) {
         await expectNight(restored, ["users", n], n, ROW_COUNT - 1, ROW_COUNT);
       }

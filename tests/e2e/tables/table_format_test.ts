@@ -1,9 +1,15 @@
-// The stored format of versioned tables: its first version stays readable, and damage is an error.
+// The stored formats of versioned tables: each stays readable, and damage is an error.
 import assert from "node:assert/strict";
-import { type Argument, connect, ErrorReply } from "../../support/clients/resp_client.ts";
+import { connect, ErrorReply } from "../../support/clients/resp_client.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import { BY_ID, table, tableKeys } from "../../support/data/versioned_tables.ts";
+import {
+  expectNight,
+  exports,
+  stringsIn,
+  untilNoStrings,
+} from "../../support/data/stored_tables.ts";
+import { BY_ID, statesOf, table } from "../../support/data/versioned_tables.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
@@ -35,15 +41,17 @@ const TYPED_VALUES: Readonly<Record<string, readonly unknown[]>> = {
   null: [null, null],
 };
 
-function startOnFixture(data: DataDirectory): Promise<RunningServer> {
-  copyFixture("tables-v1", data.path);
-  return startServer({ flags: data.flags("never") });
+/** Resolves once the tables are files. */
+async function startOnFixture(fixture: string, data: DataDirectory): Promise<RunningServer> {
+  copyFixture(fixture, data.path);
+  const server = await startServer({ flags: data.flags("never") });
+  await untilNoStrings(server);
+  return server;
 }
 
-Deno.test("tables of format 1 are read, verified and refreshed", async () => {
-  using data = new DataDirectory();
+/** Reads, verifies and refreshes the tables that both fixtures have. */
+async function expectCommonTables(server: RunningServer): Promise<void> {
   using folder = new DataDirectory();
-  await using server = await startOnFixture(data);
   const rows = [0, 1, 2].map((row) =>
     Object.entries(TYPED_VALUES).flatMap(([name, values]) => [name, values[row] ?? null])
   );
@@ -67,18 +75,36 @@ Deno.test("tables of format 1 are read, verified and refreshed", async () => {
   await table(0, server, "verify", "users", fileOf(1), "--version", "1");
   await table(0, server, "verify", "users", fileOf(2));
   assert.match(await table(0, server, "load", "users", fileOf(3), ...BY_ID), /version 3 is served/);
+}
+
+Deno.test("tables of format 2 are read, verified and refreshed", async () => {
+  using data = new DataDirectory();
+  await using server = await startOnFixture("tables-v2", data);
+  const states = ["1 previous", "2 served", "3 rolled back", "4 staged"];
+  assert.deepEqual(await statesOf(server, "nights"), states);
+  // The files still have the two erased rows. Those of version 2 are long, so its pages are packed.
+  for (const n of [1, 2, 3, 4]) await expectNight(server, ["nights", n], n, 298, 300);
+  await expectCommonTables(server);
+});
+
+Deno.test("tables of format 1 are read, verified and refreshed", async () => {
+  using data = new DataDirectory();
+  await using server = await startOnFixture("tables-v1", data);
+  await expectCommonTables(server);
   const manifest = `${await ask(server, "GET", "mayfly-table:users:{users}")}`
     .replace(/"stamp":"\w+"/, `"stamp":"${"0".repeat(16)}"`)
     .replaceAll(/"pageCount":\d+/g, '"pageCount":1');
   await ask(server, "SET", "mayfly-table:users:{users}", manifest);
-  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /is damaged: .* page count/);
-  await ask(server, "SET", "mayfly-table:users:{users}", '{"format":2}');
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /bad_pages,[1-9]|damaged/);
+  await ask(server, "SET", "mayfly-table:users:{users}", '{"format":3}');
   assert.match(`${await ask(server, "TABLE.GET", "users", "IDS", "1")}`, /by a later release/);
 });
 
 Deno.test("a damaged page, schema or manifest gives rows or an error, and nothing else", async () => {
   using data = new DataDirectory();
-  await using server = await startOnFixture(data);
+  await using server = await startOnFixture("tables-v1", data);
+  await exports(0, server, `${data.path}/copy.rdb`);
+  const strings = stringsIn(`${data.path}/copy.rdb`);
   using client = await connect(server.port);
   const numbers = ["COLUMNS", "5", "vector", "float32", "decimal128", "item", "bool"];
   const all = ["IDS", ...ids(0, 500).map(String)];
@@ -96,9 +122,8 @@ Deno.test("a damaged page, schema or manifest gives rows or an error, and nothin
     fc.nat(9),
   );
   const holds = fc.asyncProperty(cases, async ([name, choice, changes, cut]) => {
-    const keys = await tableKeys(server, name);
-    const originals = await client.command("MGET", ...keys) as Uint8Array[];
-    const values = originals.map((value) => Uint8Array.from(value));
+    const keys = [...strings.keys()].filter((key) => key.startsWith(`mayfly-table:${name}:`));
+    const values = keys.map((key) => strings.get(key)!.slice());
     const target = choice % keys.length;
     for (const [at, word, isWord] of changes) {
       const view = new DataView(values[target].buffer);
@@ -106,18 +131,14 @@ Deno.test("a damaged page, schema or manifest gives rows or an error, and nothin
       else view.setUint8(at % view.byteLength, 48 + Math.abs(word) % 10);
     }
     if (cut === 0) values[target] = values[target].subarray(0, choice % values[target].length);
-    const store = (
-      all: Uint8Array[],
-    ): Argument[] => ["MSET", ...keys.flatMap((it, i) => [it, all[i]])];
     // A worker forgets a table's schemas once it has seen the table without a manifest.
     const replies = await client.pipeline([
       ["DEL", ...keys],
       ["TABLE.GET", name, "IDS", "0"],
-      store(values),
+      ["MSET", ...keys.flatMap((key, i) => [key, values[i]])],
       ...calls[name].map((call) => ["TABLE.GET", name, ...call]),
       ["TABLE.INFO", name],
       ["TABLE.ERASE", name, ...calls[name][0]],
-      store(originals),
     ]);
     for (const reply of replies.filter((it) => it instanceof ErrorReply)) {
       assert.match(reply.text, /^ERR .*(?:table|column|page|key)/);

@@ -11,10 +11,15 @@ import {
   manifestOf,
   storeStrings,
   stringsIn,
-  tableFilesIn,
   untilNoStrings,
 } from "../../support/data/stored_tables.ts";
-import { BY_ID, nightFile, nightOf, table } from "../../support/data/versioned_tables.ts";
+import {
+  BY_ID,
+  nightFile,
+  nightOf,
+  table,
+  tableFilesIn,
+} from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";

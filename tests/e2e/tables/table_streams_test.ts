@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { connect, type RespClient } from "../../support/clients/resp_client.ts";
 import { ids, imports } from "../../support/data/parquet_files.ts";
+import { expectNight, exports, manifestOf, stringsIn } from "../../support/data/stored_tables.ts";
 import {
-  expectNight,
-  exports,
-  manifestOf,
+  BY_ID,
+  nightFile,
+  nightOf,
   statesOf,
-  stringsIn,
+  table,
   tableFilesIn,
-} from "../../support/data/stored_tables.ts";
-import { BY_ID, nightFile, nightOf, table } from "../../support/data/versioned_tables.ts";
+} from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
@@ -126,7 +126,7 @@ Deno.test("a backup has what is left of a damaged table, and a restore says so",
     await server.untilLogged(/backup lacks version 1.*backup has 1 damaged page of version 2/s);
   }
   assert.match(await imports(1, target, file), /restored, but its copy has 1 damaged page/);
-  assert.equal(await statesOf(target), "2 previous, 3 served");
+  assert.deepEqual(await statesOf(target), ["2 previous", "3 served"]);
   const all = ids(0, ROW_COUNT).map(String);
   assert.match(
     `${await ask(target, "TABLE.GET", "users", "VERSION", "2", "IDS", ...all)}`,
@@ -177,7 +177,7 @@ Deno.test("a restore drops the versions before the rollback if they are in the w
   }
   await imports(0, server, file, "--replace");
   await server.untilLogged(/dropped version 1 to make room/);
-  assert.deepEqual([await statesOf(server), await nightOf(server, ROW_COUNT)], ["1 served", 1]);
+  assert.deepEqual([await statesOf(server), await nightOf(server, ROW_COUNT)], [["1 served"], 1]);
 });
 
 Deno.test(

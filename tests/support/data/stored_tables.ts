@@ -7,24 +7,12 @@ import { until } from "../polling.ts";
 import { ask } from "../servers/node_group.ts";
 import { runHere } from "../servers/tool_run.ts";
 import { ids } from "./parquet_files.ts";
-import { table } from "./versioned_tables.ts";
+import { statesOf, table } from "./versioned_tables.ts";
 
 type Server = { readonly port: number };
-type Folder = { readonly path: string };
 
 export async function manifestOf(server: Server, name = "users"): Promise<Manifest> {
   return JSON.parse(`${await ask(server, "GET", `mayfly-table:${name}:{${name}}`)}`);
-}
-
-/** Returns each version's number and state, as in "1 previous, 2 served". */
-export async function statesOf(server: Server, name = "users"): Promise<string> {
-  const { versions } = await manifestOf(server, name);
-  return versions.map(({ number, state }) => `${number} ${state}`).join(", ");
-}
-
-export function tableFilesIn({ path }: Folder): string[] {
-  return Array.from(Deno.readDirSync(path), ({ name }) => name)
-    .filter((name) => name.includes("table-")).sort();
 }
 
 /** Waits until a database has no schema or page in a string. */
@@ -103,8 +91,8 @@ export async function expectNight(
 
 /** Checks a server that has the fixture `tables-0.12.0`, or its backup, once that is in files. */
 export async function expectFixtureTables(server: Server): Promise<void> {
-  assert.equal(await statesOf(server), "1 previous, 5 served");
-  assert.equal(await statesOf(server, "newer"), "1 served, 2 rolled back");
+  assert.deepEqual(await statesOf(server), ["1 previous", "5 served"]);
+  assert.deepEqual(await statesOf(server, "newer"), ["1 served", "2 rolled back"]);
   await expectNight(server, ["users", 1], 1, 590, 600);
   await expectNight(server, ["users", 5], 2, 590, 600);
   await expectNight(server, ["newer", 1], 1, 200);

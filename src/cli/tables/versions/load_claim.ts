@@ -6,13 +6,20 @@ import type { FileChunk } from "../../../tables/file_builder.ts";
 import { type LoadPhase, type Manifest, manifestBytes } from "../../../tables/manifest.ts";
 import type { RawReply } from "../../client/connection.ts";
 import { onStopSignal } from "../../stop_signal.ts";
+import type { Words } from "../../transfer/log_reader.ts";
 import type { TableClient } from "./table_client.ts";
 
 const RENEWAL_MS = 2000;
 /** Two writes keep the server and the loader busy. */
 const WRITES_MAX = 2;
 
-export class LoadClaim implements AsyncDisposable {
+/** What a claim needs of a `TableClient`. */
+export interface ClaimClient {
+  readonly target: { readonly map: object | null };
+  ask(name: string, command: Words): Promise<RawReply>;
+}
+
+export class LoadClaim<Client extends ClaimClient = TableClient> implements AsyncDisposable {
   /** Returns the part of the load that is done, from 0 to 1. */
   progress: () => number = () => 0;
   /** Whether the server gets one write at a time, and a rest after one that was delayed. */
@@ -22,9 +29,7 @@ export class LoadClaim implements AsyncDisposable {
   /** Whether the renewals report the phase, which a cluster's older nodes would reject. */
   readonly #hasPhases: boolean;
   readonly #ending: AbortController = new AbortController();
-  readonly #signals: Disposable = onStopSignal(() =>
-    this.#ending.abort(new Error("the load was interrupted"))
-  );
+  readonly #signals: Disposable | null;
   readonly #writes: Promise<void>[] = [];
   readonly #backoff: Backoff = new Backoff();
   #timer: ReturnType<typeof setInterval> | undefined;
@@ -32,7 +37,15 @@ export class LoadClaim implements AsyncDisposable {
   #phase: LoadPhase = "reading";
   #progressAtMs: number = performance.now();
 
-  constructor(readonly client: TableClient, readonly name: string, readonly id: string) {
+  /** Only a tool `handlesSignals`, and not the server's import at startup. */
+  constructor(
+    readonly client: Client,
+    readonly name: string,
+    readonly id: string,
+    handlesSignals: boolean = true,
+  ) {
+    const interrupt = (): void => this.#ending.abort(new Error("the load was interrupted"));
+    this.#signals = handlesSignals ? onStopSignal(interrupt) : null;
     this.#hasPhases = client.target.map === null;
   }
 
@@ -112,7 +125,7 @@ export class LoadClaim implements AsyncDisposable {
     await Promise.all(this.#writes);
     const reason = this.#hasPhases && this.refusal !== null ? [this.refusal] : [];
     if (this.#isHeld) await this.step("ABORT", ...reason).catch(() => {});
-    this.#signals[Symbol.dispose]();
+    this.#signals?.[Symbol.dispose]();
   }
 
   async #end(name: string, args: readonly (string | number | Uint8Array)[]): Promise<RawReply> {

@@ -61,7 +61,7 @@ export interface TableInfo {
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class TableClient implements Disposable {
-  private constructor(readonly target: TableTarget) {}
+  constructor(readonly target: TableTarget) {}
 
   static async connect(options: ServerOptions): Promise<TableClient> {
     return new TableClient(await TableTarget.find(endpointOf(options), options.db ?? 0));
