@@ -55,12 +55,12 @@ export interface ServerState {
   readonly indexes: readonly SavedIndex[];
 }
 
-/** Returns whether it takes a key in place of the file. `read` returns null unless that has a string. */
-export type KeyDiversion = (
-  database: number,
-  key: Uint8Array,
-  read: () => Uint8Array | null,
-) => boolean;
+/** Selects the keys that are written. */
+export interface KeyFilter {
+  /** Decides for a key of a table. `read` returns null unless that has a string. */
+  writesTableKey(database: number, key: Uint8Array, read: () => Uint8Array | null): boolean;
+  readonly writesOtherKeys: boolean;
+}
 
 export class KeySpool implements Disposable {
   /** Takes the value of the key that was begun last. */
@@ -135,8 +135,8 @@ export class KeySpool implements Disposable {
     else this.#flush();
   }
 
-  /** Writes the last version of each key, unless it is a table's and `divert` takes it. Call it after `finish()`. */
-  *writeKeys(to: RdbFileWriter, state: ServerState, divert: KeyDiversion): Work {
+  /** Writes the last version of each selected key. Call it after `finish()`. */
+  *writeKeys(to: RdbFileWriter, state: ServerState, filter: KeyFilter): Work {
     const replaced = new StripeSet();
     const ends = this.#passEnds;
     for (let pass = ends.length - 1; pass > 0; pass--) {
@@ -146,7 +146,7 @@ export class KeySpool implements Disposable {
         if (first >>> 24 === STRIPE_END) {
           replaced.add(stripeOfHash(first));
           at += STRIPE_END_BYTES;
-        } else at = yield* this.#writeKey(at, to, state, divert, replaced.has(stripeOfHash(first)));
+        } else at = yield* this.#writeKey(at, to, state, filter, replaced.has(stripeOfHash(first)));
       }
     }
   }
@@ -160,7 +160,7 @@ export class KeySpool implements Disposable {
     at: number,
     to: RdbFileWriter,
     state: ServerState,
-    divert: KeyDiversion,
+    filter: KeyFilter,
     isReplaced: boolean,
   ): Work<number> {
     const start = this.#load(at, HEADER_BYTES);
@@ -180,8 +180,9 @@ export class KeySpool implements Disposable {
     if (isTableKey(key, 0, keyBytes)) {
       // Reading the value may move the window.
       key = key.slice();
-      if (divert(database.number, key, () => this.#stringAt(valueAt, end))) return end;
-    }
+      const read = (): Uint8Array | null => this.#stringAt(valueAt, end);
+      if (!filter.writesTableKey(database.number, key, read)) return end;
+    } else if (!filter.writesOtherKeys) return end;
     to.beginEntry(database.number, key, type, expiresAtMs);
     for (let next = valueAt + 1; next < end; next += CHUNK_BYTES) {
       if (next > valueAt + 1) yield null;

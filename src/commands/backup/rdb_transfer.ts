@@ -120,9 +120,7 @@ export class RdbTransfer {
   }
 
   *#writeKeys(spool: KeySpool, writer: RdbFileWriter, state: ServerState): WaitingWork<true> {
-    const tables = new TableStrings(this.#context.services, writer);
-    yield* spool.writeKeys(writer, state, tables.take.bind(tables));
-    yield* tables.write();
+    yield* new TableStrings(this.#context.services, writer).writeAll(spool, state);
     return true;
   }
 

@@ -30,6 +30,7 @@ import {
 } from "../../tables/table_keys.ts";
 import type { Services } from "../services.ts";
 import { tableLogLine } from "../tables/table_log.ts";
+import type { KeySpool, ServerState } from "./key_spool.ts";
 
 /** It stands for a damaged page, whose reads then fail in the restored table too. */
 const DAMAGED_PAGE = new Uint8Array(0);
@@ -42,31 +43,56 @@ interface FileTable {
 }
 
 export class TableStrings {
-  readonly #tables: FileTable[] = [];
-  /** By the database's number and the key. */
+  /** Both are by the database's number and the table's name, or the key. */
+  readonly #tables = new Map<string, FileTable>();
   readonly #erasureLogs = new Map<string, Uint8Array>();
+  /** Whether the store has schemas or pages that were held back. */
+  #hasStrings: boolean = false;
 
   constructor(readonly services: Services, readonly to: RdbFileWriter) {}
 
-  /** Takes a key of a table. Returns whether it keeps the key out of the file, because the table has files. */
-  take(database: number, key: Uint8Array, read: () => Uint8Array | null): boolean {
+  /** Writes all keys of the spool, and its tables. Their files must still exist. */
+  *writeAll(spool: KeySpool, state: ServerState): WaitingWork {
+    const writesTableKey = this.#sortOut.bind(this);
+    yield* spool.writeKeys(this.to, state, { writesTableKey, writesOtherKeys: true });
+    if (this.#hasStrings) {
+      const writesTableKey = this.#isNeededString.bind(this);
+      yield* spool.writeKeys(this.to, state, { writesTableKey, writesOtherKeys: false });
+    }
+    yield* this.#writeTables();
+  }
+
+  /** Keeps what describes the tables with files, and returns whether a key is written as it is. */
+  #sortOut(database: number, key: Uint8Array, read: () => Uint8Array | null): boolean {
+    if (this.services.cluster !== null) return true;
     const text = latin1(key);
     if (isErasedKey(text)) {
       const log = read();
       if (log !== null) this.#erasureLogs.set(`${database} ${text}`, log.slice());
-      return true;
+      return false;
     }
     const { name, id } = parseTableKey(text) ?? {};
-    const manifest = name === undefined || id !== undefined ? null : manifestIn(read(), name);
-    if (manifest === null || !hasFiles(manifest)) return false;
-    if (manifest.versions.length > 0) this.#tables.push({ database, name: name!, manifest });
-    return true;
+    if (name === undefined) return true;
+    if (id !== undefined) {
+      this.#hasStrings = true;
+      return false;
+    }
+    const manifest = manifestIn(read(), name);
+    if (manifest === null || !hasFiles(manifest)) return true;
+    this.#tables.set(`${database} ${name}`, { database, name, manifest });
+    return false;
   }
 
-  /** Writes the tables that it has taken. Their files must still exist. */
-  *write(): WaitingWork {
-    for (const table of this.#tables) {
+  /** The strings that the migration has yet to delete would repeat keys, and may have erased rows. */
+  #isNeededString(database: number, key: Uint8Array): boolean {
+    const { name, id } = parseTableKey(latin1(key)) ?? {};
+    return id !== undefined && !this.#tables.has(`${database} ${name}`);
+  }
+
+  *#writeTables(): WaitingWork {
+    for (const table of this.#tables.values()) {
       const { database, name, manifest } = table;
+      if (manifest.versions.length === 0) continue;
       const versions: Version[] = [];
       for (const version of manifest.versions) {
         try {

@@ -4,7 +4,7 @@ import { isPrefix } from "../../bytes/piecewise_bytes.ts";
 import { parseManifest, STAMP_BYTES } from "../../tables/manifest.ts";
 import { manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
-import { type Change, writeManifest } from "./table_changes.ts";
+import { type Change, removeErasedIds, writeManifest } from "./table_changes.ts";
 import { nameAt, TableStore } from "./table_store.ts";
 
 /** TABLE._FILES CONVERT name stamp manifest. It replies with 0 if the table has another stamp by now. */
@@ -13,6 +13,9 @@ export const CONVERT_TO_FILES: Change = {
     const name = nameAt(c, 2);
     const stamp = TableStore.of(c).copyOf(manifestKey(name), STAMP_BYTES);
     if (stamp === null || !isPrefix(c.argBytes(3), stamp)) return c.reply.integer(0);
-    if (writeManifest(c, name, parseManifest(c.argBytes(4), name))) c.reply.integer(1);
+    if (!writeManifest(c, name, parseManifest(c.argBytes(4), name))) return;
+    // They are those of an earlier table with this name, which a client has overwritten.
+    removeErasedIds(c, name);
+    c.reply.integer(1);
   },
 };

@@ -118,6 +118,9 @@ Deno.test("a table that is copied key by key is converted only once it is whole"
   await storeStrings(server, rest.toReversed());
   await server.untilLogged(/stays in memory as strings .* its page .* is missing/);
   assert.equal((await manifestOf(server)).format, 1);
+  using folder = new DataDirectory();
+  await exports(0, server, `${folder.path}/dump.rdb`);
+  assert.deepEqual(stringsIn(`${folder.path}/dump.rdb`), new Map(rest));
   await storeStrings(server, [first]);
   await untilNoStrings(server);
   await expectNight(server, ["users", 1], 1, ROW_COUNT);
@@ -154,6 +157,9 @@ Deno.test("the conversion survives kill -9, and leaves neither strings nor other
     await untilNoStrings(server);
     // This is the state between the manifest's change and the deletion of the strings.
     await storeStrings(server, LARGE_STRINGS.entries().filter(([key]) => key !== MANIFEST));
+    using folder = new DataDirectory();
+    const summary = await exports(0, server, `${folder.path}/dump.rdb`);
+    assert.match(summary, new RegExp(`: ${LARGE_STRINGS.size} keys`), "a backup has each key once");
     await server.kill();
   }
   await using server = await start(data);

@@ -121,7 +121,9 @@ class Backup {
     const chunks: Uint8Array[] = [];
     const writer = new RdbFileWriter((bytes) => chunks.push(bytes.slice()));
     spool.finish();
-    runNow(spool.writeKeys(writer, this.state, () => false));
+    runNow(
+      spool.writeKeys(writer, this.state, { writesTableKey: () => true, writesOtherKeys: true }),
+    );
     writer.finish();
     return readFile(Buffer.concat(chunks), this.server.path.clock.nowMs);
   }
