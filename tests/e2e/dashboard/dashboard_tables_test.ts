@@ -13,13 +13,7 @@ import {
   untilText,
 } from "../../support/clients/dashboard_page.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import {
-  BY_ID,
-  nightFile,
-  table,
-  tableFilesIn,
-  tableKeys,
-} from "../../support/data/versioned_tables.ts";
+import { BY_ID, nightFile, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -183,7 +177,7 @@ Deno.test("the Tables page", need, async (t) => {
     await choose(page, "Tree");
     await untilText(page.locator("#key-tree"), /^visit: 3 keys$/);
     await findKeys(page, "mayfly-table:visits:*");
-    await untilText(status, new RegExp(`^${(await tableKeys(server, "visits")).length} keys$`));
+    await untilText(status, /^1 key$/);
     await goTo(page, "Overview");
     await untilText(page.locator("#stored tbody"), /^\(tables\)/);
   });

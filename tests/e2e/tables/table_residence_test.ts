@@ -64,7 +64,9 @@ Deno.test("the served version is resident and counted, and follows loads, rollba
     await table(0, server, "rollback", "users");
     assert.equal(await readNight(server, SOME, ROWS), 1);
     await untilResident(server, [1]);
-    await server.untilLogged(/version 2 is no longer resident, because it is no longer served/);
+    await server.untilLogged(
+      /version 2 is no longer resident, because its file is no longer served/,
+    );
   }
   await using server = await startServer(options);
   assert.equal(await readNight(server, SOME, ROWS), 1);
