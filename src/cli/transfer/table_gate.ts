@@ -2,6 +2,7 @@
 // other keys are stored, and then stores those of the whole tables.
 import { isTableKey } from "../../config/table_prefix.ts";
 import { TABLES_LEVEL } from "../../process/format_levels.ts";
+import { manifestIn } from "../../tables/manifest.ts";
 import { parseTableKey } from "../../tables/table_keys.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
@@ -14,6 +15,8 @@ import { stringStoredBy } from "./table_selection.ts";
 
 const LOW_LEVEL = `tables need format level ${TABLES_LEVEL}: upgrade every node of the target, ` +
   `and run mayfly cluster set-format ${TABLES_LEVEL}`;
+const TOO_MANY_VERSIONS =
+  "0.12.0 reads at most two versions of a table (discard the others in the source)";
 const ADVICE = "so it is not served (import it again, or free its pages with mayfly table drop)";
 
 interface HeldManifest {
@@ -32,7 +35,7 @@ export class TableGate {
   readonly #rejected = new Set<string>();
   #allowsTables: Promise<boolean> | undefined;
 
-  /** `primaries` are those of the target's cluster, and none for a single server. */
+  /** `primaries` are those of the target's cluster, or the single server. */
   constructor(primaries: readonly Endpoint[], skipped: SkippedKeys) {
     this.#primaries = primaries;
     this.#skipped = skipped;
@@ -72,8 +75,15 @@ export class TableGate {
       this.#skipped.add(`the copy of the table ${flaw}, ${ADVICE}`, name, database);
     }
     const batch = new CommandBatch();
+    const versionsMax = this.#held.length > 0 && await hasEarlierRelease(this.#primaries)
+      ? 2
+      : Infinity;
     for (const { database, name, words } of this.#held) {
       if (partial.some((table) => table.database === database && table.name === name)) continue;
+      if ((manifestIn(stringStoredBy(words), name)?.versions.length ?? 0) > versionsMax) {
+        this.#skipped.add(`${TOO_MANY_VERSIONS}, ${ADVICE}`, name, database);
+        continue;
+      }
       batch.clear();
       if (!rejected.has(name)) await store(addCommand(batch, words), database);
       else this.#skipped.add(`keys of the table were skipped, ${ADVICE}`, name, database);
@@ -88,4 +98,11 @@ async function allowTables(primaries: readonly Endpoint[]): Promise<boolean> {
     if (Number(/^cluster_format_level:(\d+)/m.exec(`${info}`)?.[1]) < TABLES_LEVEL) return false;
   }
   return true;
+}
+
+async function hasEarlierRelease(primaries: readonly Endpoint[]): Promise<boolean> {
+  const infos = await Promise.all(
+    primaries.map((it) => askOnce(it, ["INFO", "server"]).catch(() => "")),
+  );
+  return infos.some((info) => /^mayfly_version:0\.12\./m.test(`${info}`));
 }

@@ -22,7 +22,7 @@ import { labelOf, type SpooledTable, TableSpool } from "./table_spool.ts";
 
 export interface TableTransferOptions {
   readonly target: Endpoint;
-  /** Those of the target's cluster, and none for a single server. */
+  /** Those of the target's cluster, or the single server. */
   readonly primaries: readonly Endpoint[];
   readonly replaces: boolean;
   readonly skip: readonly SkippedPart[];

@@ -115,7 +115,7 @@ Deno.test("what 0.12.0's table lacks stays an error in its files", async () => {
 Deno.test("a table that is copied key by key is converted only once it is whole", async () => {
   await using server = await startServer({ workers: 2 });
   const [first, ...rest] = LARGE_STRINGS;
-  await storeStrings(server, rest.toReversed());
+  await storeStrings(server, rest);
   await server.untilLogged(/stays in memory as strings .* its page .* is missing/);
   assert.equal((await manifestOf(server)).format, 1);
   using folder = new DataDirectory();

@@ -15,11 +15,8 @@ import {
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
-import { extractCommit, needsCommit } from "../../support/servers/released_source.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 
-/** Release 0.12.0. */
-const RELEASE_COMMIT = "8a1f8a7a";
 const ROW_COUNT = 2000;
 /** With these rows, a version has 40 MB. */
 const LARGE_ROW_COUNT = 20_000;
@@ -179,34 +176,3 @@ Deno.test("a restore drops the versions before the rollback if they are in the w
   await server.untilLogged(/dropped version 1 to make room/);
   assert.deepEqual([await statesOf(server), await nightOf(server, ROW_COUNT)], [["1 served"], 1]);
 });
-
-Deno.test(
-  "0.12.0 starts from an export with two versions",
-  needsCommit(RELEASE_COMMIT),
-  async () => {
-    using checkout = new DataDirectory();
-    using folder = new DataDirectory();
-    using data = new DataDirectory();
-    await using server = await start(data);
-    await loadNights(server, folder, [1, 2, 3]);
-    await ask(server, "TABLE.ERASE", "users", "IDS", `${ROW_COUNT - 1}`);
-    await table(0, server, "drop", "users", "--version", "1");
-    await exports(0, server, `${folder.path}/dump.rdb`, "--format", "redis-8.8");
-    const mainPath = extractCommit(RELEASE_COMMIT, checkout.path);
-    await using released = await startServer({
-      mainPath,
-      runtime: "deno",
-      flags: folder.flags("never"),
-    });
-    await expectNight(released, ["users", 2], 2, ROW_COUNT - 1, ROW_COUNT);
-    await expectNight(released, ["users", 3], 3, ROW_COUNT - 1, ROW_COUNT);
-    assert.match(
-      `${await ask(released, "TABLE.INFO", "users")}`,
-      /served,3,.*rows,1999,.*bad_pages,0/,
-    );
-    await imports(0, released, `redis://127.0.0.1:${server.port}`, "--verify");
-    await ask(released, "FLUSHALL");
-    await imports(0, released, `${folder.path}/dump.rdb.imported`);
-    assert.equal(await nightOf(released, ROW_COUNT - 1), 3);
-  },
-);

@@ -6,6 +6,9 @@ import { ROOT } from "./serve_task.ts";
 /** The release from which a cluster can be upgraded node by node. */
 export const PREVIOUS_COMMIT = "71365925";
 
+/** Release 0.12.0, the last whose standalone server keeps tables in strings. */
+export const STRING_TABLES_COMMIT = "8a1f8a7a";
+
 /** Requires a commit, which a shallow clone or an archive lacks. */
 export function needsCommit(commit: string): Need {
   const { status } = spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT });
