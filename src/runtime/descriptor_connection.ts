@@ -25,7 +25,8 @@ export async function connectionOf(
   const { internalRidSymbol } = runtimeCore!;
   const handle = new tcpBinding!.TCP(tcpBinding!.socketType.SOCKET);
   try {
-    using listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
+    const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
+    using _listener = listener;
     const { port } = listener.addr;
     using own = await awaitInRuntime(Deno.connect({ hostname: LOOPBACK, port }));
     const ownFd = findConnection(own.remoteAddr, [own.localAddr.port], fd, DISTANCE_MAX);

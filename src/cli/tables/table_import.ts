@@ -49,7 +49,8 @@ async function load(
 ): Promise<Outcome> {
   const interruption = new AbortController();
   using _signals = onStopSignal(() => interruption.abort(new Error("the import was interrupted")));
-  await using lock = prune ? await LoadLock.take(target, source.template) : null;
+  const lock = prune ? await LoadLock.take(target, source.template) : null;
+  await using _lock = lock;
   target.beforeCall = async () => {
     interruption.signal.throwIfAborted();
     await lock?.renew();

@@ -33,7 +33,8 @@ export async function restoreTables(
     const { name, database } = table;
     const copied = openOrReport(spool, table, skipped);
     if (copied === null || copied.versions.length === 0) return;
-    await using claim = new LoadClaim(clientOf(host, database), name, randomId(), false);
+    const claim = new LoadClaim(clientOf(host, database), name, randomId(), false);
+    await using _claim = claim;
     const damagedCount = await restoreTable(claim, copied, host.reportAlive).catch((error) => {
       throw new Error(`the table '${name}': ${(error as Error).message}`);
     });

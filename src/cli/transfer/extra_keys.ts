@@ -39,7 +39,8 @@ export async function findExtraKeys(
     choice.skip?.includes("tables") ? !isTableKey(key, 0, key.length) : !isTablePart(key);
   let count = 0, bytes = 0;
   for (const node of nodes) {
-    using scan = new ServerSource(node, { ...choice, filter });
+    const scan = new ServerSource(node, { ...choice, filter });
+    using _scan = scan;
     const reader = await scan.reader(), { keys } = reader;
     for (let database = await reader.find(), next; database !== null; database = next) {
       for (let i = 0; i < keys.count; i++, count++) {
@@ -63,7 +64,8 @@ export async function findExtraKeys(
 }
 
 function removeKeysOfFile(path: string, database: number, names: Set<string>): void {
-  using file = Deno.openSync(path, { read: true });
+  const file = Deno.openSync(path, { read: true });
+  using _file = file;
   const reader = new RdbFileReader((into) => file.readSync(into), false), nowMs = Date.now();
   while (names.size > 0 && reader.next()) {
     const isExpired = reader.expiresAtMs !== 0 && reader.expiresAtMs <= nowMs;

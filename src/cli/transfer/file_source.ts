@@ -159,7 +159,8 @@ export class FileSource implements ImportSource {
 
   async #storeLarge(store: StoreBatch): Promise<void> {
     const { key, expiresAtMs, database } = this.#reader, layout = this.#reader.layout!;
-    using spool = this.#takeSpool();
+    const spool = this.#takeSpool();
+    using _spool = spool;
     const read: ReadRange = this.#file.range ??
       ((start, end) => spool!.peek(start - layout.start, end - layout.start));
     try {

@@ -64,7 +64,8 @@ export class ServerBackup implements Disposable {
       if (!await receive(link, hasWaited)) {
         warn?.(`${node.name} does not show when its save began (allow INFO): asking for another`);
         link[Symbol.dispose]();
-        using second = new ReplicationLink(node);
+        const second = new ReplicationLink(node);
+        using _second = second;
         await receive(second, true);
       }
       return new ServerBackup(spool, source, line);
@@ -176,7 +177,8 @@ function readerOf(spool: Spool, verifiesChecksum: boolean): RdbFileReader {
 
 /** Tells a release without `rdb-match` from Redis, and from a user who may not run REPLCONF. */
 async function isEarlyMayfly(node: Endpoint): Promise<boolean> {
-  using link = new RetryingConnection(node);
+  const link = new RetryingConnection(node);
+  using _link = link;
   const reasonOf = async (...words: string[]): Promise<string> => {
     const reply = await link.query(words);
     return reply instanceof ErrorReply ? reply.reason : "";

@@ -76,6 +76,7 @@ async function replace(directory: string, path: string, text: string): Promise<v
 }
 
 async function sync(path: string, options: Deno.OpenOptions): Promise<void> {
-  using file = await Deno.open(path, options);
+  const file = await Deno.open(path, options);
+  using _file = file;
   await file.sync();
 }

@@ -29,7 +29,8 @@ export async function rewriteFile(host: TableHost, order: RewriteOrder): Promise
   const { engine: { services }, files } = host;
   const id = randomId();
   const fileName = fileNameOf(order.name, id);
-  using held = new DisposableStack();
+  const held = new DisposableStack();
+  using _held = held;
   try {
     const bytes = await runPaced(writeCopy(host, order, fileName, held), {
       sliceMs: SLICE_MS,

@@ -85,8 +85,10 @@ export class Scrub {
     let badCount = 0;
     let cause = "";
     try {
-      using file = folder.open(fileName);
-      using uncached = new UncachedFile(file);
+      const file = folder.open(fileName);
+      using _file = file;
+      const uncached = new UncachedFile(file);
+      using _uncached = uncached;
       const source = paced(uncached, () => {
         if (badCount > knownCount) badPages.set(fileName, badCount);
       });

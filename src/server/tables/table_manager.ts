@@ -56,7 +56,8 @@ export class TableManager implements ManagerCalls, TableHost {
     // The files of a load that was taken over, or of a FLUSHALL, may still be in the way.
     await this.update();
     // The load's claim names the files.
-    using reservation = await this.files.create(orders, droppableBytes);
+    const reservation = await this.files.create(orders, droppableBytes);
+    using _reservation = reservation;
     return reservation.spareBytes;
   }
 

@@ -64,9 +64,10 @@ export class WorkerFolder implements TableFolder {
       if (this.#isShortOfSpace()) {
         throw new Error("the disk has filled, and the WAL needs the rest");
       }
-      using own = this.path === null
+      const own = this.path === null
         ? null
         : new RangeWriter(`${this.path}/${partialNameOf(fileName)}`);
+      using _own = own;
       const writer = own ?? this.#writers.get(fileName);
       if (writer === undefined) throw new Error("it was deleted");
       await awaitInRuntime(writer.write(buffer.subarray(0, bytes.length), offset));

@@ -155,7 +155,8 @@ export function logBytesOf(path: string): number {
 export async function syncDirectoryAt(path: string): Promise<void> {
   const write = platform.syncNeedsWriteAccess;
   try {
-    using directory = Deno.openSync(path, { read: true, write });
+    const directory = Deno.openSync(path, { read: true, write });
+    using _directory = directory;
     await directory.sync();
   } catch (error) {
     if (!isSyncUnsupported(error) && !(write && isDirectoryUnwritable(error))) throw error;

@@ -150,13 +150,14 @@ Deno.test("the scrub counts the damaged pages of a version that nobody reads", a
   await untilFigures(server, { damaged: 1 });
   await untilReply(server, /bad_pages,2.*bad_pages,0/, "TABLE.INFO", "users");
   Deno.writeFileSync(path, intact);
-  await until("the restored file is found intact", async () => {
-    clock.advance(MINUTE_MS);
-    return (await figuresOf(server, "users", 0)).damaged === 0;
-  });
+  const untilDamaged = (value: number): Promise<unknown> =>
+    until(`damaged is ${value}`, async () => {
+      clock.advance(MINUTE_MS);
+      return (await figuresOf(server, "users", 0)).damaged === value;
+    });
+  await untilDamaged(0);
   Deno.removeSync(path);
-  clock.advance(2 * MINUTE_MS);
-  await untilFigures(server, { damaged: 1 });
+  await untilDamaged(1);
 });
 
 Deno.test("the metrics cover other databases, after a restart and after SWAPDB", async () => {
