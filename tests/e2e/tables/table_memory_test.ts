@@ -121,6 +121,7 @@ Deno.test("one long row neither shrinks a read's later steps nor inflates its re
   await loadColumns(0, server, folder, { id, text });
   using stalled = await connect(server.port);
   using client = await connect(server.port);
+  await client.command("CONFIG", "RESETSTAT");
   await stalled.send(encodeCommand(arrowRead(id)));
   await untilReply(server, /keyspace_hits:20000\r/, "INFO", "stats");
   const call = arrowRead(id.slice(2));
