@@ -14,10 +14,19 @@ let keptBytes = 0;
 
 /** Returns zeroed bytes, which the caller passes to `recycle()` after their use. */
 export function recycledBytes(length: number): Uint8Array<ArrayBuffer> {
+  return takeFitting(length)?.fill(0) ?? new Uint8Array(length);
+}
+
+/** Like `recycledBytes()`, but they are not zeroed. */
+export function reusedBytes(length: number): Uint8Array<ArrayBuffer> {
+  return takeFitting(length) ?? new Uint8Array(length);
+}
+
+function takeFitting(length: number): Uint8Array<ArrayBuffer> | null {
   const index = kept.findLastIndex(({ byteLength }) =>
     length <= byteLength && length >= byteLength * USED_FRACTION_MIN
   );
-  return index < 0 ? new Uint8Array(length) : new Uint8Array(take(index), 0, length).fill(0);
+  return index < 0 ? null : new Uint8Array(take(index), 0, length);
 }
 
 /** Keeps or frees a whole buffer. Call it once, when nothing can read or write the buffer any more. */

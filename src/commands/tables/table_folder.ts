@@ -7,6 +7,8 @@ export interface OpenTableFile extends ByteSource, Disposable {
   readonly fd: number;
   /** Null for an unlinked file. */
   readonly path: string | null;
+  /** Whether it is in a tmpfs, so that no read waits for a disk. */
+  readonly isInMemory: boolean;
   /** Blocks the thread. */
   readSync(into: Uint8Array, offset: number): void;
   /** Reads in the runtime's pool. The file stays open until the read has ended. */

@@ -1,18 +1,17 @@
 // Reads many short ranges of a file in parallel, without blocking the thread on the disk.
 //
-// A range that the kernel has cached takes one system call. The kernel is asked to fetch all others at
+// The ranges that the kernel has cached are copied first. The kernel is asked to fetch all others at
 // once, so one thread of the runtime's pool only waits for the last. Once most ranges of a file miss,
 // they are read through AIO, which takes half the CPU but bypasses the cache. Some batches still use
 // the cache, to fill it and to notice when it has become useful. Without FFI, all reads use the pool.
 import fs from "node:fs";
-import { addressOf, boundLibc, EAGAIN, errno, type Libc, storeLong } from "../libc.ts";
+import { addressOf, boundLibc, EAGAIN, type Libc } from "../libc.ts";
+import { BATCH_RANGES_MAX, CachedReads, type RangeBatch } from "./cached_reads.ts";
 import type { EventLoop } from "./event_loop.ts";
-import { FileReads, RWF_NOWAIT } from "./file_reads.ts";
+import { FileReads } from "./file_reads.ts";
 
 /** Direct reads are aligned to this, in the file and in memory. */
 const BLOCK_BYTES = 4096;
-/** A batch has at most this many ranges, which take about 1 ms if they are cached. */
-const BATCH_RANGES_MAX = 256;
 /** A miss costs this thread several times as much as a hit. */
 const MISSING_RANGES_MAX = 64;
 /** A smaller batch always uses the cache, and so keeps the ranges that are read most in it. */
@@ -25,11 +24,8 @@ const DIRECT_BATCHES_MAX = 4;
 const AVERAGED_RANGES = 128;
 /** After this many waits for a batch's last range, each remaining one is read in the pool. */
 const WAITS_MAX = 8;
-const EOPNOTSUPP = 95;
 const FADV_RANDOM = 1;
 const FADV_WILLNEED = 3;
-/** A `struct iovec`. */
-const vector = new Uint32Array(new ArrayBuffer(16));
 
 /** An open file. Its reads fill their buffer, or fail. */
 export interface RangeFile {
@@ -68,19 +64,12 @@ export class CacheRecord {
   }
 }
 
-export interface RangeBatch {
-  readonly offsets: readonly number[];
-  readonly lengths: readonly number[];
-  /** They are filled in: the memory, and where each range starts in it. */
-  memory: Uint8Array<ArrayBuffer>;
-  readonly starts: number[];
-}
-
 /** One per thread. */
 export class RangeReads {
   readonly #libc: Libc | null = boundLibc();
   /** It is null once AIO has been tried. */
   #loop: EventLoop | null;
+  #cached: CachedReads | null = null;
   #direct: FileReads | null = null;
   #openCount: number = 0;
 
@@ -93,7 +82,7 @@ export class RangeReads {
   }
 
   /**
-   * Reads the ranges. Returns null if they have arrived, and otherwise a promise that settles once no
+   * Fills in the batch's memory. Returns null if they have arrived, and otherwise a promise that settles once no
    * read is in flight. Without `mayWait`, it blocks.
    */
   read(
@@ -112,7 +101,9 @@ export class RangeReads {
     }
     batch.memory = this.allocate(bytes);
     const missing = this.#readCached(file, record, batch, starts.map((_, i) => i));
-    if (this.#libc !== null) record.noteCached(starts.length, missing.length);
+    if (this.#libc !== null && record.allowsNoWait) {
+      record.noteCached(starts.length, missing.length);
+    }
     if (missing.length === 0) return null;
     // Otherwise the kernel would also read ahead of a miss that follows a cached range.
     this.#libc?.posix_fadvise(file.fd, 0n, 0n, FADV_RANDOM);
@@ -133,20 +124,14 @@ export class RangeReads {
   #readCached(
     { fd }: RangeFile,
     record: CacheRecord,
-    { offsets, lengths, memory, starts }: RangeBatch,
+    batch: RangeBatch,
     indexes: number[],
   ): number[] {
-    const libc = this.#libc;
-    if (libc === null) return indexes;
-    const address = addressOf(memory);
-    return indexes.filter((i) => {
-      if (!record.allowsNoWait) return true;
-      storeLong(vector, 0, address + starts[i]);
-      vector[2] = lengths[i];
-      const count = libc.preadv2(fd, vector, 1, BigInt(offsets[i]), RWF_NOWAIT);
-      if (count < 0 && errno() === EOPNOTSUPP) record.allowsNoWait = false;
-      return count !== lengths[i];
-    });
+    if (this.#libc === null || !record.allowsNoWait) return indexes;
+    this.#cached ??= new CachedReads(this.#libc);
+    const missing = this.#cached.read(fd, batch, indexes);
+    record.allowsNoWait = missing !== null;
+    return missing ?? indexes;
   }
 
   async #awaitMissing(

@@ -4,18 +4,21 @@ import type { OpenTableFile } from "../../commands/tables/table_folder.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { unreadableFile } from "../../tables/table_error.ts";
+import { isInMemory } from "../../wal/disk/disk_space.ts";
 
 /** It is closed when its last user releases it. */
 export class Descriptor {
   readonly fd: number;
   readonly bytes: number;
   readonly path: string | null;
+  readonly isInMemory: boolean;
   #userCount: number = 1;
 
   constructor(readonly fileName: string, path: string, keepsName: boolean) {
     this.fd = fs.openSync(path, "r");
     this.bytes = fs.fstatSync(this.fd).size;
     this.path = keepsName ? path : null;
+    this.isInMemory = isInMemory(path);
   }
 
   retain(): void {
@@ -34,6 +37,7 @@ export class FileUse implements OpenTableFile {
   readonly bytes: number;
   readonly fd: number;
   readonly path: string | null;
+  readonly isInMemory: boolean;
   readonly #descriptor: Descriptor;
   readonly #mayWait: boolean;
   #isOpen: boolean = true;
@@ -43,6 +47,7 @@ export class FileUse implements OpenTableFile {
     this.bytes = descriptor.bytes;
     this.fd = descriptor.fd;
     this.path = descriptor.path;
+    this.isInMemory = descriptor.isInMemory;
     this.#descriptor = descriptor;
     this.#mayWait = mayWait;
     descriptor.retain();

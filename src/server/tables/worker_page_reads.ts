@@ -1,11 +1,12 @@
 // One worker's reads of pages from the files of tables, within a bound on their memory.
 import { BoundedMap } from "../../bytes/bounded_map.ts";
 import { POOLED_BYTES_MAX, pooledBytes } from "../../bytes/pooled_arrays.ts";
-import { recycle, recycledBytes } from "../../bytes/recycled_bytes.ts";
+import { recycle, reusedBytes } from "../../bytes/recycled_bytes.ts";
 import type { TableFolder } from "../../commands/tables/table_folder.ts";
 import type { PageRanges, PageReads } from "../../commands/tables/version_memory.ts";
+import type { RangeBatch } from "../../runtime/io/cached_reads.ts";
 import type { EventLoop } from "../../runtime/io/event_loop.ts";
-import { CacheRecord, type RangeBatch, RangeReads } from "../../runtime/io/range_reads.ts";
+import { CacheRecord, RangeReads } from "../../runtime/io/range_reads.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import type { WorkerMetrics } from "../../telemetry/metrics.ts";
 import { parseFileName } from "../../tables/file_format.ts";
@@ -65,7 +66,7 @@ export class WorkerPageReads implements PageReads {
       const file = held.use(this.#folder.open(fileName));
       const { tableName, record } = this.#files.getOrInsertComputed(fileName, unreadFile);
       this.#metrics.labelled.tables.add(tableName, "diskReads", lengths.length);
-      reading = this.#reads.read(file, record, batch, mayWait);
+      reading = this.#reads.read(file, record, batch, mayWait && !file.isInMemory);
       if (reading !== null) yield* resultOf(reading);
       reading = null;
       return use(new WordBuffer(batch.memory), batch.starts);
@@ -110,5 +111,5 @@ function unreadFile(fileName: string): KnownFile {
 
 function allocate(bytes: number): Uint8Array<ArrayBuffer> {
   const length = bytes + SLACK_BYTES;
-  return length > POOLED_BYTES_MAX ? recycledBytes(length) : pooledBytes(length);
+  return length > POOLED_BYTES_MAX ? reusedBytes(length) : pooledBytes(length);
 }
