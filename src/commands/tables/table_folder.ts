@@ -13,7 +13,7 @@ export interface OpenTableFile extends ByteSource, Disposable {
   readSync(into: Uint8Array, offset: number): void;
   /** Reads in the runtime's pool. The file stays open until the read has ended. */
   readInPool(into: Uint8Array, offset: number): Promise<void>;
-  /** Like `readInPool()`, or like `readSync()` if it was opened by a caller that cannot wait. */
+  /** Like `readInPool()`, or like `readSync()` if the range is short and cached, or its opener cannot wait. */
   read(into: Uint8Array, offset: number): WaitingWork;
 }
 

@@ -2,7 +2,7 @@
 //
 // Without direct I/O, AIO reads within the call that submits them. One such call for many ranges takes
 // half the time of a call for each.
-import { addressOf, errno, type Libc, storeLong } from "../libc.ts";
+import { addressOf, boundLibc, errno, type Libc, storeLong } from "../libc.ts";
 import { AIO_CALLS, IO_EVENT, IOCB } from "./aio_structures.ts";
 import { RWF_NOWAIT } from "./file_reads.ts";
 
@@ -11,6 +11,8 @@ export const BATCH_RANGES_MAX = 256;
 /** Fewer ranges are not worth the second call that AIO needs. */
 const SUBMITTED_RANGES_MIN = 4;
 const EOPNOTSUPP = 95;
+/** A `struct iovec`. */
+const vector = new Uint32Array(new ArrayBuffer(16));
 
 export interface RangeBatch {
   readonly offsets: readonly number[];
@@ -20,6 +22,18 @@ export interface RangeBatch {
   readonly starts: number[];
 }
 
+/** Fills `into` if the kernel has cached the range. Returns false if not, or without FFI. */
+export function readIfCached(fd: number, into: Uint8Array, offset: number): boolean {
+  const libc = boundLibc();
+  return libc !== null && readNow(libc, fd, addressOf(into), into.length, offset) === into.length;
+}
+
+function readNow(libc: Libc, fd: number, address: number, bytes: number, offset: number): number {
+  storeLong(vector, 0, address);
+  vector[2] = bytes;
+  return libc.preadv2(fd, vector, 1, BigInt(offset), RWF_NOWAIT);
+}
+
 export class CachedReads {
   readonly #libc: Libc;
   /** It stays 0 if the kernel lacks or forbids AIO. */
@@ -27,8 +41,6 @@ export class CachedReads {
   readonly #requests = new Uint32Array(new ArrayBuffer(4 * IOCB.words * BATCH_RANGES_MAX));
   readonly #addresses = new Uint32Array(new ArrayBuffer(8 * BATCH_RANGES_MAX));
   readonly #events = new Int32Array(new ArrayBuffer(4 * IO_EVENT.words * BATCH_RANGES_MAX));
-  /** A `struct iovec`. */
-  readonly #vector = new Uint32Array(new ArrayBuffer(16));
 
   constructor(libc: Libc) {
     this.#libc = libc;
@@ -46,9 +58,7 @@ export class CachedReads {
     const isWorthwhile = this.#context[0] !== 0n && indexes.length >= SUBMITTED_RANGES_MIN;
     const doneCount = isWorthwhile ? this.#readAtOnce(fd, batch, indexes, missing) : 0;
     for (const i of indexes.slice(doneCount)) {
-      storeLong(this.#vector, 0, address + starts[i]);
-      this.#vector[2] = lengths[i];
-      const count = this.#libc.preadv2(fd, this.#vector, 1, BigInt(offsets[i]), RWF_NOWAIT);
+      const count = readNow(this.#libc, fd, address + starts[i], lengths[i], offsets[i]);
       if (count < 0 && errno() === EOPNOTSUPP) return null;
       if (count !== lengths[i]) missing.push(i);
     }

@@ -6,6 +6,16 @@ import { sleep } from "../../runtime/sleep.ts";
 
 const SCRIPT_POLL_MS = 100;
 
+/** For work that locks no shard. Readers may wait for it, so it goes on during a long script. */
+export function runLockFree<Result>(
+  { services }: Engine,
+  work: Generator<unknown, Result>,
+): Promise<Result> {
+  return runPaced(work, { sliceMs: SLICE_MS, pause: () => services.yieldToClients() }) as Promise<
+    Result
+  >;
+}
+
 /** It rests during a long script, because waiting for its locks would keep this worker from answering SCRIPT KILL. */
 export async function runInBackground<Result>(
   { store, services }: Engine,

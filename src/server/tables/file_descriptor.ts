@@ -1,10 +1,14 @@
 // The descriptor of a table's file, which its users share, and the reads through it.
 import fs from "node:fs";
 import type { OpenTableFile } from "../../commands/tables/table_folder.ts";
+import { readIfCached } from "../../runtime/io/cached_reads.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { unreadableFile } from "../../tables/table_error.ts";
 import { isInMemory } from "../../wal/disk/disk_space.ts";
+
+/** Copying this much from the kernel's cache takes less time than handing it to the pool. */
+const SHORT_READ_BYTES_MAX = 2 ** 16;
 
 /** It is closed when its last user releases it. */
 export class Descriptor {
@@ -54,6 +58,7 @@ export class FileUse implements OpenTableFile {
   }
 
   *read(into: Uint8Array, offset: number): WaitingWork {
+    if (into.length <= SHORT_READ_BYTES_MAX && readIfCached(this.fd, into, offset)) return;
     if (this.#mayWait) yield* resultOf(this.readInPool(into, offset));
     else this.readSync(into, offset);
   }

@@ -4,6 +4,7 @@ import { boundLibc } from "../../runtime/libc.ts";
 import { MemoryAdvice } from "../../runtime/memory_advice.ts";
 import { type FileDescription, type FileIndex, isSealed } from "../../tables/file_format.ts";
 import { PageScheme } from "../../tables/page_format.ts";
+import { runLockFree } from "./background_work.ts";
 import type { SharedPages } from "./shared_pages.ts";
 import type { TableHost } from "./table_host.ts";
 import { MEMORY_STEP_BYTES, releaseFreePages, takeStep, unitsOf } from "./table_memory.ts";
@@ -35,7 +36,8 @@ export async function fillPages(
     const units = unitsOf(offset + bytes) - unitsOf(offset);
     if (!await takeStep(engine, bytes, () => pages.count(units))) return false;
     await releaseFreePages(engine, bytes);
-    await file.readInPool(segment.u8.subarray(offset - base, offset - base + bytes), offset);
+    const part = segment.u8.subarray(offset - base, offset - base + bytes);
+    await runLockFree(engine, file.read(part, offset));
     for (; page < end; page++) {
       const at = offsetOf(page) - base;
       const pageBytes = offsetOf(page + 1) - offsetOf(page);

@@ -7,8 +7,9 @@ import {
   readDescription,
   readIndex,
 } from "../../tables/file_reading.ts";
+import { runLockFree } from "./background_work.ts";
 import type { TableHost } from "./table_host.ts";
-import { giveMemory, inBackground, unitsOf } from "./table_memory.ts";
+import { giveMemory, unitsOf } from "./table_memory.ts";
 
 /** The index of a version that is not served is kept for this long after it was asked for. */
 const UNSERVED_MS = 60_000;
@@ -33,10 +34,10 @@ export class SharedIndexes {
   async read(fileName: string): Promise<[Footer, FileIndex]> {
     const { engine, folder } = this.#host;
     using file = folder.open(fileName);
-    const footer = await inBackground(engine, readDescription(file));
+    const footer = await runLockFree(engine, readDescription(file));
     const bytes = indexBytesOf(footer);
     if (bytes < SHARED_INDEX_BYTES_MIN) {
-      return [footer, await inBackground(engine, readIndex(file, footer))];
+      return [footer, await runLockFree(engine, readIndex(file, footer))];
     }
     const entry = this.#entries.getOrInsertComputed(fileName, () => {
       // Reads need it even if memory is full. Eviction follows, or resident versions give way.
@@ -64,7 +65,7 @@ export class SharedIndexes {
     const { engine, memory } = this.#host;
     const { fileName } = file;
     const bytes = new Uint8Array(new SharedArrayBuffer(indexBytesOf(footer)));
-    const index = await inBackground(engine, readIndex(file, footer, bytes));
+    const index = await runLockFree(engine, readIndex(file, footer, bytes));
     if (this.#entries.has(fileName)) await memory.announce({ fileName, index });
     return index;
   }

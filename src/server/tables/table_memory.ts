@@ -1,10 +1,9 @@
 // Counts the memory of tables in `used_memory`, and evicts keys for it.
-import { SLICE_MS } from "../../commands/context/turns.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { TABLES_MEMORY_SHARE } from "../../limits.ts";
-import { runPaced } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { ACCOUNT_UNIT_BYTES, EvictableEstimate } from "../../store/store.ts";
+import { runLockFree } from "./background_work.ts";
 
 /** Evicting this much takes a few milliseconds at most. */
 export const MEMORY_STEP_BYTES: number = 2 ** 20;
@@ -22,15 +21,6 @@ export function unitsOf(bytes: number): number {
   return Math.ceil(bytes / ACCOUNT_UNIT_BYTES);
 }
 
-/** Runs background work between the worker's clients. */
-export function inBackground<Result>(
-  { services }: Engine,
-  work: Generator<unknown, Result>,
-): Promise<Result> {
-  const pace = { sliceMs: SLICE_MS, pause: () => services.yieldToClients() };
-  return runPaced(work, pace) as Promise<Result>;
-}
-
 /** Estimates the used memory that neither eviction nor resident versions can free. */
 export function unevictableBytes(engine: Engine): Promise<number> {
   const { store, services: { settings, searches } } = engine;
@@ -39,7 +29,7 @@ export function unevictableBytes(engine: Engine): Promise<number> {
     () => new EvictableEstimate(store.shards, searches),
   );
   const work = estimate.unevictableBytes(settings.evictionPolicy, true, store.totals());
-  return inBackground(engine, work);
+  return runLockFree(engine, work);
 }
 
 /** Evicts until a step of `bytes` fits, and then calls `take`. Resolves to false if either fails. */
@@ -48,13 +38,15 @@ export async function takeStep(
   bytes: number,
   take: () => boolean,
 ): Promise<boolean> {
-  const { store: { account }, services } = engine;
+  const { store, services } = engine;
+  const { account } = store;
   const units = unitsOf(bytes);
   if (account.hasRoom(units)) return take();
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     await (tries < TRIES_WITHOUT_PAUSE ? services.yieldToClients() : sleep(PAUSE_MS));
-    // Nothing is evicted during CLIENT PAUSE.
-    if (services.settings.pauseEndsAtMs <= engine.clock.nowMs()) engine.makeRoom(bytes);
+    // Nothing is evicted during CLIENT PAUSE. Waiting for a script's locks would block SCRIPT KILL.
+    const isPaused = services.settings.pauseEndsAtMs > engine.clock.nowMs();
+    if (!isPaused && !store.longScripts.hasAny(services.config.workerCount)) engine.makeRoom(bytes);
     if (account.hasRoom(units)) return take();
   }
   return false;
@@ -66,7 +58,7 @@ export async function releaseFreePages(engine: Engine, takenBytes: number): Prom
   unreleasedBytes += takenBytes;
   if (unreleasedBytes < RELEASE_BYTES || releaseSparePages === undefined) return;
   unreleasedBytes = 0;
-  await inBackground(engine, releaseSparePages());
+  await runLockFree(engine, releaseSparePages());
 }
 
 /**
