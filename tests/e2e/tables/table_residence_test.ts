@@ -11,9 +11,11 @@ import {
   untilResident,
 } from "../../support/data/resident_tables.ts";
 import { BY_ID, nightFile, table } from "../../support/data/versioned_tables.ts";
+import { needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
+import { statusMib } from "../../support/servers/process_memory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 
@@ -171,3 +173,18 @@ Deno.test("the smaller tables are preferred, and all follow maxmemory", async ()
   assert.deepEqual(await residentVersions(server, "small"), [1]);
   for (const name of ["large", "medium", "small"]) await readNight(server, SOME, ROWS, name);
 });
+
+Deno.test(
+  "without FFI, the memory of a dropped version returns too",
+  needsLinux("/proc"),
+  async () => {
+    const env = { MAYFLY_PUBLIC_RUNTIME: "1" };
+    await using server = await startServer({ workers: 2, flags: ["--maxmemory", "256mb"], env });
+    await load(server, 1, 96);
+    assert.deepEqual(await residentVersions(server), [1]);
+    await readNight(server, SOME, ROWS);
+    const beforeMib = statusMib(server, "RssAnon");
+    await ask(server, "TABLE.DROP", "users");
+    await until("the memory is returned", () => statusMib(server, "RssAnon") < beforeMib - 80);
+  },
+);
