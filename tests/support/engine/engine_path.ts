@@ -350,7 +350,7 @@ function createServices(
   own: WorkerMetrics,
   flags: readonly string[],
   shared: SharedMemories | null,
-): Omit<Services, "searches"> {
+): Omit<Services, "searches" | TableServices> {
   const argv = ["--maxmemory", "512mb", ...flags];
   const parsed = parseConfig(argv, {}, { coreCount: 1, memoryBytes: 2 ** 30 });
   if (!("ok" in parsed)) throw new Error(`the flags were refused: ${JSON.stringify(parsed)}`);
