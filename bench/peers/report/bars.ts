@@ -190,9 +190,9 @@ export const BARS: readonly Bar[] = [
   ...matrixBars("feast 100x50", 60, 3),
   ...tableBars(10, 0.8, 1.1, [105, 60, 130]),
   ...tableBars(50, 0.6, 1.3, [320, 230, 560]),
-  ...versionedBars("10", { "read 1000": 2.2, "read 100": 1.2, "load": 2.2 }, 0.65),
-  ...versionedBars("50", { "read 1000": 1.6, "read 100": 1.1, "load": 1.1 }, 0.9),
-  ...versionedBars("mixed", { "read 1000": 2, "read 100": 1.3 }, 0.9),
+  ...versionedBars("10", { "read 1000": 2.2, "read 100": 1.2, "load": 3.3 }, 0.65),
+  ...versionedBars("50", { "read 1000": 1.6, "read 100": 1.1, "load": 1.7 }, 0.9),
+  ...versionedBars("mixed", { "read 1000": 2, "read 100": 1.3, "load": 2.1 }, 0.9),
   ratioToRedis(
     "hashes",
     "hashes memory",

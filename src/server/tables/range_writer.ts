@@ -19,6 +19,12 @@ export class RangeWriter implements Disposable {
     return written;
   }
 
+  sync(): Promise<void> {
+    const synced = this.#last.then(() => this.#file.syncData());
+    this.#last = synced.catch(() => {});
+    return synced;
+  }
+
   [Symbol.dispose](): void {
     void this.#last.then(() => this.#file.close());
   }

@@ -23,6 +23,9 @@ export interface FileEvent {
 const SPARE_BUFFERS_MAX = 2;
 const SPARE_BUFFER_BYTES = 2 ** 19 + 2 ** 16;
 
+/** A file goes to disk while it is written, so that its commit need not wait for all of it. */
+const SYNC_AHEAD_BYTES = 2 ** 23;
+
 /** Returns the name of a file until it is finished. No backup copies it, and a start deletes it. */
 export function partialNameOf(fileName: string): string {
   return fileName.replace(/^snapshot-(.*)\.mfs$/, "$1.tmp");
@@ -35,6 +38,7 @@ export class WorkerFolder implements TableFolder {
   readonly #writers = new Map<string, RangeWriter>();
   readonly #listeners: ((fileName: string) => void)[] = [];
   readonly #spareBuffers: Uint8Array[] = [];
+  #syncing: Promise<void> | null = null;
 
   /** `path` is the data directory, or null without persistence. `openMax` named files stay open. */
   constructor(
@@ -71,6 +75,8 @@ export class WorkerFolder implements TableFolder {
       const writer = own ?? this.#writers.get(fileName);
       if (writer === undefined) throw new Error("it was deleted");
       await awaitInRuntime(writer.write(buffer.subarray(0, bytes.length), offset));
+      const endsStretch = offset % SYNC_AHEAD_BYTES + bytes.length >= SYNC_AHEAD_BYTES;
+      if (own !== null && endsStretch) this.#syncAhead(own);
     } catch (error) {
       throw new TableError(`the version's file cannot be written: ${(error as Error).message}`);
     } finally {
@@ -80,6 +86,13 @@ export class WorkerFolder implements TableFolder {
 
   onDeleted(listener: (fileName: string) => void): void {
     this.#listeners.push(listener);
+  }
+
+  /** The sync that finishes the file reports any error, through its own descriptor. */
+  #syncAhead(writer: RangeWriter): void {
+    this.#syncing ??= writer.sync().catch(() => {}).then(() => {
+      this.#syncing = null;
+    });
   }
 
   #isShortOfSpace(): boolean {

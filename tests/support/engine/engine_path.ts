@@ -5,6 +5,9 @@ import { Bus } from "../../../src/process/bus.ts";
 import { Clock } from "../../../src/clock.ts";
 import { createObservers } from "../../../src/engine/observers.ts";
 import type { Services } from "../../../src/commands/services.ts";
+import { WorkerFolder } from "../../../src/server/tables/worker_folder.ts";
+import { WorkerMemory } from "../../../src/server/tables/worker_memory.ts";
+import { WorkerPageReads } from "../../../src/server/tables/worker_page_reads.ts";
 import { ValueReader } from "../../../src/disk_cache/value_reader.ts";
 import { MemoryRingFile } from "../faults/memory_ring_file.ts";
 import { Engine } from "../../../src/engine/engine.ts";
@@ -152,6 +155,7 @@ export class EnginePath {
       },
     });
     const store = new Store(memory), clock = new Clock(memory.clock, readMs);
+    const tableFolder = new WorkerFolder(null, 0, known.bus, store);
     if (stopped !== null) store.leases.nowMs = readMs;
     if (store.disk.isOn) {
       this.cacheFile = shared?.cacheBytes
@@ -177,6 +181,9 @@ export class EnginePath {
       {
         ...known,
         searches,
+        tableFolder,
+        versionMemory: new WorkerMemory(store, known.bus, () => {}),
+        pageReads: new WorkerPageReads(tableFolder, metrics, null),
         cluster,
         diskReader: this.cacheFile === null
           ? undefined
@@ -350,7 +357,7 @@ function createServices(
   own: WorkerMetrics,
   flags: readonly string[],
   shared: SharedMemories | null,
-): Omit<Services, "searches" | TableServices> {
+): Omit<Services, "searches" | "tableFolder" | "versionMemory" | "pageReads"> {
   const argv = ["--maxmemory", "512mb", ...flags];
   const parsed = parseConfig(argv, {}, { coreCount: 1, memoryBytes: 2 ** 30 });
   if (!("ok" in parsed)) throw new Error(`the flags were refused: ${JSON.stringify(parsed)}`);
