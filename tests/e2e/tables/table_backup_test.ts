@@ -8,9 +8,9 @@ import {
   expectNight,
   exports,
   manifestOf,
-  stringsIn,
   untilNoStrings,
 } from "../../support/data/stored_tables.ts";
+import { stringsIn } from "../../support/data/rdb_strings.ts";
 import {
   BY_ID,
   nightFile,

@@ -3,12 +3,8 @@ import assert from "node:assert/strict";
 import { connect, ErrorReply } from "../../support/clients/resp_client.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import {
-  expectNight,
-  exports,
-  stringsIn,
-  untilNoStrings,
-} from "../../support/data/stored_tables.ts";
+import { expectNight, exports, untilNoStrings } from "../../support/data/stored_tables.ts";
+import { stringsIn } from "../../support/data/rdb_strings.ts";
 import { BY_ID, statesOf, table } from "../../support/data/versioned_tables.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";

@@ -10,9 +10,9 @@ import {
   exports,
   manifestOf,
   storeStrings,
-  stringsIn,
   untilNoStrings,
 } from "../../support/data/stored_tables.ts";
+import { stringsIn } from "../../support/data/rdb_strings.ts";
 import {
   BY_ID,
   nightFile,

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { connect, type RespClient } from "../../support/clients/resp_client.ts";
 import { ids, imports } from "../../support/data/parquet_files.ts";
-import { expectNight, exports, manifestOf, stringsIn } from "../../support/data/stored_tables.ts";
+import { expectNight, exports, manifestOf } from "../../support/data/stored_tables.ts";
+import { stringsIn } from "../../support/data/rdb_strings.ts";
 import {
   BY_ID,
   nightFile,

@@ -1,6 +1,5 @@
-// Looks at how tables are stored: their manifests, their files, and their strings in an RDB file.
+// Looks at how tables are stored: their manifests, their files and their copies.
 import assert from "node:assert/strict";
-import { RdbFileReader } from "../../../src/rdb/file_reader.ts";
 import type { Manifest } from "../../../src/tables/manifest.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
@@ -40,20 +39,6 @@ export async function exports(
   const text = [stdout, ...warnings, error].join("");
   assert.equal(code, expected, text);
   return text;
-}
-
-/** Returns the strings of database 0 in an RDB file, by their keys. */
-export function stringsIn(path: string): Map<string, Uint8Array> {
-  using file = Deno.openSync(path);
-  const reader = new RdbFileReader((into) => file.readSync(into));
-  const strings = new Map<string, Uint8Array>();
-  while (reader.next()) {
-    if (reader.database !== 0 || reader.type !== 0) continue;
-    reader.openText();
-    const value = reader.textIn.slice(reader.textStart, reader.textEnd);
-    strings.set(new TextDecoder().decode(reader.key), value);
-  }
-  return strings;
 }
 
 export async function storeStrings(

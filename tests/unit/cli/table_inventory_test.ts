@@ -4,13 +4,20 @@ import { GroupTables } from "../../../src/cli/cluster/group_tables.ts";
 import { keyMatcher } from "../../../src/cli/transfer/file_source.ts";
 import { TableInventory } from "../../../src/cli/transfer/table_inventory.ts";
 import { manifestBytes, NEW_MANIFEST } from "../../../src/tables/manifest.ts";
+import { STRINGS_FORMAT } from "../../../src/tables/stored_json.ts";
 import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
 import { EffectWriter } from "../../../src/wal/encoding/effect_writer.ts";
 import { type Effect, put, writeEffect } from "../../support/engine/log_maker.ts";
 
 const ID = "0123456789abcdef";
 const VERSION = { number: 4, id: ID, loadedAtMs: 1, rowCount: 9, pageCount: 3, bytes: 99 };
-const VALUE = manifestBytes({ ...NEW_MANIFEST, served: 4, lastNumber: 4, versions: [VERSION] });
+const VALUE = manifestBytes({
+  ...NEW_MANIFEST,
+  format: STRINGS_FORMAT,
+  served: 4,
+  lastNumber: 4,
+  versions: [{ ...VERSION, state: "served" }],
+});
 const MANIFEST = manifestKey("users");
 const SCHEMA = schemaKey("users", ID);
 const PAGES = [0, 1, 2].map((page) => pagePrefix("users", ID) + page);

@@ -8,7 +8,7 @@ import { parseManifest } from "../../../src/tables/manifest.ts";
 import { StringVersion } from "../../../src/tables/string_version.ts";
 import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
-import { stringsIn } from "../../support/data/stored_tables.ts";
+import { stringsIn } from "../../support/data/rdb_strings.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 
