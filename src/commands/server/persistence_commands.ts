@@ -1,7 +1,9 @@
 // Snapshot and WAL commands. The main thread passes snapshot requests to the snapshot thread.
 import { SYNTAX } from "../../protocol/error_replies.ts";
+import { manifestsAdded } from "../../store/store.ts";
 import { defineCommands, OWN_SINCE } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
+import { askManager } from "../tables/manager_requests.ts";
 
 /** The timeout of the bus request. It is long, because a large snapshot may take minutes. */
 const SNAPSHOT_MS_MAX = 3_600_000;
@@ -17,8 +19,10 @@ export function isPersistenceOn({ services }: CommandContext): boolean {
 /**
  * Requests a snapshot. Resolves with null once it is complete, or with the reason for its failure.
  */
-export function requestSnapshot(c: CommandContext): Promise<string | null> {
-  const { bus, ring } = c.services;
+export function requestSnapshot(
+  { services }: Pick<CommandContext, "services">,
+): Promise<string | null> {
+  const { bus, ring } = services;
   ring?.countSnapshotRequest(1);
   return bus.ask<string | null>("snapshot", null, SNAPSHOT_MS_MAX).then(
     ([error]) => error,
@@ -26,15 +30,22 @@ export function requestSnapshot(c: CommandContext): Promise<string | null> {
   ).finally(() => ring?.countSnapshotRequest(-1));
 }
 
-/** SAVE, COMPACT. Replies once the snapshot is complete. */
+function replyOf(error: string | null): Finish {
+  return (reply) => error === null ? reply.ok() : reply.error(`ERR ${error}`);
+}
+
+/** SAVE. Replies once the snapshot is complete. */
 function save(c: CommandContext): void {
   if (!isPersistenceOn(c)) return c.reply.error(PERSISTENCE_OFF);
-  c.park(
-    requestSnapshot(c).then((error): Finish => (reply) => {
-      if (error === null) reply.ok();
-      else reply.error(`ERR ${error}`);
-    }),
-  );
+  c.park(requestSnapshot(c).then(replyOf));
+}
+
+/** COMPACT. Like SAVE, after the files of tables have lost their erased rows. */
+function compact(c: CommandContext): void {
+  const { services, store } = c;
+  if (services.ring === null || !store.shards.some(manifestsAdded)) return save(c);
+  const rewritten = askManager(services, "rewrite").then(() => null, (error) => error.message);
+  c.park(rewritten.then(async (error) => replyOf(await requestSnapshot({ services }) ?? error)));
 }
 
 /** BGSAVE [SCHEDULE] */
@@ -107,6 +118,6 @@ export const PERSISTENCE_COMMANDS = defineCommands("server", [
     since: OWN_SINCE,
     complexity: "O(N) where N is the total number of keys in all databases",
     summary: "Write a snapshot, delete the WAL that it covers, and wait for both",
-    run: save,
+    run: compact,
   },
 ]);

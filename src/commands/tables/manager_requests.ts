@@ -26,6 +26,8 @@ export interface ManagerCalls {
   shareIndex(fileName: string): Promise<void>;
   /** Reads the manifests again, and deletes the files that they no longer name. */
   update(): Promise<void>;
+  /** Rewrites all files that have erased rows. */
+  rewrite(): Promise<void>;
   /** Keeps all finished files until `release()`, so that a backup can read those of its point in time. */
   hold(): Promise<void>;
   release(): Promise<void>;

@@ -6,6 +6,7 @@
 // the strings.
 import { latin1 } from "../../bytes/latin1.ts";
 import { toWallMs } from "../../clock.ts";
+import { requestSnapshot } from "../../commands/server/persistence_commands.ts";
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
@@ -34,6 +35,7 @@ export class Migration {
   /** The names of the tables with files that may still have strings, by the internal database. */
   readonly #unswept = new Map<number, Set<string>>();
   #isRunning: boolean = false;
+  #hasDeleted: boolean = false;
 
   /** `hasRecoveredTables` says whether the server has started with tables. */
   constructor(readonly host: TableHost, readonly hasRecoveredTables: () => boolean) {}
@@ -62,15 +64,18 @@ export class Migration {
   }
 
   async #run(tables: readonly WatchedTable[]): Promise<void> {
-    const { settings } = this.host.engine.services;
+    const { services } = this.host.engine;
     for (const table of tables) {
-      if (settings.state === ProcessState.READY) await this.#convert(table);
+      if (services.settings.state === ProcessState.READY) await this.#convert(table);
     }
     // One scan serves all tables, however many there are.
     for (const [database, names] of this.#unswept) {
       await runInBackground(this.host.engine, this.#sweep(database, names))
         .then(() => this.#unswept.delete(database), TableError.from);
     }
+    // The last snapshot and the WAL have the strings, with rows that are erased now or later.
+    if (this.#hasDeleted && services.ring !== null) void requestSnapshot({ services });
+    this.#hasDeleted = false;
   }
 
   async #convert(table: WatchedTable): Promise<void> {
@@ -116,6 +121,7 @@ export class Migration {
         const number = settings.databaseTable().indexOf(database);
         const reply = yield* resultOf(askInternally(this.host, number, ["DEL", ...keys.splice(0)]));
         if ("error" in reply) throw TableError.of(reply.error);
+        this.#hasDeleted = true;
       }
       yield null;
     }

@@ -3,6 +3,7 @@ import { erasureLogBytes, followLog, isRewritePending } from "../../commands/tab
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { TableStore } from "../../commands/tables/table_store.ts";
 import { counted } from "../../config/counted.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { ErasedKeys } from "../../tables/erased_keys.ts";
 import { ERASURE_LOG_BYTES_MAX } from "../../tables/erasure_log.ts";
 import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
@@ -17,6 +18,7 @@ const DELAY_MS = 20_000;
 /** The next rewrite waits this many times as long as the last one took. */
 const REST_FACTOR = 100;
 const RETRY_MS = 60_000;
+const POLL_MS = 50;
 /** From this length of a table's erasure log on, its rewrites neither wait nor rest. */
 const URGENT_LOG_BYTES = ERASURE_LOG_BYTES_MAX / 2;
 
@@ -26,6 +28,8 @@ interface Pending {
   version: Version;
   dueAtMs: number;
   hasFailed: boolean;
+  /** Whether a client waits for its next attempt. */
+  isAwaited: boolean;
 }
 
 export class Rewrites {
@@ -54,6 +58,32 @@ export class Rewrites {
     if (next !== undefined) this.#run(next).catch((error) => this.#host.fail(error));
   }
 
+  /** Rewrites the pending files without a rest. Rejects with a `TableError` if one fails. */
+  async rewriteNow(): Promise<void> {
+    // A rewrite that is already running leaves the latest erasures to a second one.
+    const awaited = [...await this.#awaitPending(), ...await this.#awaitPending()];
+    for (const { table: { name, database } } of awaited) {
+      await askInternally(this.#host, database, ["TABLE._FILES", "TRIM", name]);
+    }
+    const failed = awaited.find((it) => it.hasFailed && this.#pending.has(it.version.id));
+    if (failed === undefined) return;
+    throw new TableError(
+      `version ${failed.version.number} of the table '${failed.table.name}' keeps erased rows on ` +
+        "disk, because its rewrite failed: the server log has the reason",
+    );
+  }
+
+  async #awaitPending(): Promise<Pending[]> {
+    await this.#host.update();
+    const all = [...this.#pending.values()];
+    for (const pending of all) pending.isAwaited = true;
+    while (all.some(({ isAwaited, version }) => isAwaited && this.#pending.has(version.id))) {
+      await sleep(POLL_MS);
+      await this.#host.update();
+    }
+    return all;
+  }
+
   #findPending(tables: readonly WatchedTable[]): void {
     const dueAtMs = this.#host.engine.clock.nowMs() + DELAY_MS;
     const gone = new Set(this.#pending.keys());
@@ -64,6 +94,7 @@ export class Rewrites {
           version,
           dueAtMs,
           hasFailed: false,
+          isAwaited: false,
         });
         pending.table = table;
         pending.version = version;
@@ -89,9 +120,9 @@ export class Rewrites {
     }
   }
 
-  #isDue({ table, dueAtMs, hasFailed }: Pending): boolean {
+  #isDue({ table, dueAtMs, hasFailed, isAwaited }: Pending): boolean {
     const nowMs = this.#host.engine.clock.nowMs();
-    if (nowMs >= Math.max(dueAtMs, this.#restEndsAtMs)) return true;
+    if (isAwaited || nowMs >= Math.max(dueAtMs, this.#restEndsAtMs)) return true;
     return (!hasFailed || nowMs >= dueAtMs) &&
       erasureLogBytes(this.#storeOf(table), table.name) >= URGENT_LOG_BYTES;
   }
@@ -151,6 +182,7 @@ export class Rewrites {
       );
     }
     pending.hasFailed = true;
+    pending.isAwaited = false;
     pending.dueAtMs = this.#host.engine.clock.nowMs() + RETRY_MS;
     // It must not keep the others waiting.
     if (this.#pending.delete(pending.version.id)) this.#pending.set(pending.version.id, pending);

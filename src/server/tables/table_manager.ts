@@ -90,6 +90,10 @@ export class TableManager implements ManagerCalls, TableHost {
     return this.#nextUpdate;
   }
 
+  rewrite(): Promise<void> {
+    return this.#rewrites.rewriteNow();
+  }
+
   hold(): Promise<void> {
     this.#collector.holdCount++;
     return Promise.resolve();

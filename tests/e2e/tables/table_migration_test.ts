@@ -22,7 +22,7 @@ import {
 } from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask } from "../../support/servers/node_group.ts";
+import { ask, untilReply } from "../../support/servers/node_group.ts";
 import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
@@ -60,6 +60,12 @@ Deno.test("the data directory of 0.12.0 opens, and its strings become files", as
     await untilNoStrings(server);
     await untilNoStrings(server, 3);
     await expectFixtureTables(server);
+    const hasPages = ({ name }: Deno.DirEntry): boolean =>
+      Deno.readTextFileSync(`${data.path}/${name}`).includes(SERVED);
+    await untilReply(server, /rdb_saves:[1-9]/, "INFO", "persistence");
+    assert.ok(
+      ![...Deno.readDirSync(data.path)].filter(({ name }) => /mfs$/.test(name)).some(hasPages),
+    );
     await server.kill();
   }
   assert.equal(tableFilesIn(data).length, FIXTURE_FILE_COUNT);

@@ -166,3 +166,17 @@ Deno.test("near their bound, pending IDs are rewritten at once, and a call waits
   assert.deepEqual((await test.info()).versions.map(({ rows }) => rows), [0, 0]);
   assert.ok(Number(await client.command("STRLEN", ERASED_KEY)) <= 16 * 2 ** 20);
 });
+
+Deno.test("COMPACT waits for the rewrites, and reports one that fails", async () => {
+  await using test = await ErasureServer.start();
+  const { server, data } = test;
+  await test.load(1);
+  await test.load(2);
+  await test.erase(7);
+  assert.equal(await ask(server, "COMPACT"), "+OK");
+  for (const night of [1, 2]) assert.deepEqual(test.filesWith(mailOf(7, night)), []);
+  assert.equal(await ask(server, "EXISTS", ERASED_KEY), 0);
+  await test.erase(8);
+  Deno.truncateSync(`${data.path}/${tableFilesIn(data)[0]}`, 0);
+  assert.match(`${await ask(server, "COMPACT")}`, /^-ERR version \d .* keeps erased rows on disk/);
+});
