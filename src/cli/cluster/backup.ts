@@ -68,7 +68,8 @@ async function saveGroup(
   onBytes: (bytes: number) => void,
   tables: TableInventory,
 ): Promise<number> {
-  using connection = new Connection(primary), directory = openEmpty(path);
+  using connection = new Connection(primary);
+  using directory = openEmpty(path);
   await connection.open();
   const id = await connection.ask(["CLUSTER", "BACKUP"]) as string, { replies } = connection;
   const serverId = crypto.getRandomValues(new Uint8Array(16)), decoder = new CopyDecoder();
