@@ -69,10 +69,8 @@ export class TableManager implements ManagerCalls, TableHost {
     return this.files.discard(fileName);
   }
 
-  async readIn(fileName: string): Promise<void> {
-    // During the import at startup nobody reads, and the server should be ready sooner.
-    if (this.engine.services.settings.state !== ProcessState.READY) return;
-    await this.#residence.readIn(fileName);
+  readIn(fileName: string): Promise<void> {
+    return this.#residence.readIn(fileName);
   }
 
   async shareIndex(fileName: string): Promise<void> {
