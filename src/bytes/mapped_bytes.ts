@@ -19,6 +19,8 @@ const SYSTEM_PAGE_BYTES_MAX = 65_536;
  * and would collect garbage after every second one.
  */
 const reusable: ArrayBuffer[] = [];
+/** A table's load uses two. New ones for each load would cause a collection after every third. */
+const REUSABLE_COUNT_KEPT = 2;
 
 /** Allocates zeroed bytes, whose pages use memory only once written. */
 export function mappedBytes(length: number): Uint8Array<ArrayBuffer> {
@@ -34,9 +36,14 @@ export function freeMapped(buffer: ArrayBuffer): void {
   if (buffer.byteLength === MAPPED_BYTES_MIN) reusable.push(buffer);
 }
 
-/** Leaves half of the reusable buffers to the garbage collector. Called periodically. */
+/** Leaves half of the surplus reusable buffers to the garbage collector. Called periodically. */
 export function trimMapped(): void {
-  reusable.length >>= 1;
+  reusable.splice(Math.max(REUSABLE_COUNT_KEPT, reusable.length >> 1));
+}
+
+/** Returns the size of the reusable buffers, which V8 counts although they use no memory. */
+export function reusableMappedBytes(): number {
+  return reusable.length * MAPPED_BYTES_MIN;
 }
 
 /** Frees a buffer's memory without waiting for the garbage collector. It must not be used again. */

@@ -3,6 +3,7 @@
 // V8 collects when a program allocates, so a thread that has become quiet would keep its garbage,
 // and the buffers of clients that have left, for ever. After one huge command it also lets the heap
 // grow to several times that command's size. The C library then keeps what V8 has freed.
+import { reusableMappedBytes } from "../bytes/mapped_bytes.ts";
 import { TICK_MS } from "../limits.ts";
 import { boundLibc } from "./libc.ts";
 
@@ -168,7 +169,7 @@ const { gc } = globalThis as { gc?(options?: Record<string, string>): void };
 export const threadHeap: ThreadHeap = {
   usedBytes() {
     const { heapTotal, external } = Deno.memoryUsage();
-    return heapTotal + external;
+    return heapTotal + external - reusableMappedBytes();
   },
   collect() {
     gc?.();

@@ -6,6 +6,7 @@ import {
   mappedBytes,
   trimMapped,
 } from "../../../src/bytes/mapped_bytes.ts";
+import { threadHeap } from "../../../src/runtime/heap_release.ts";
 import { bindLibc } from "../../../src/runtime/libc.ts";
 
 Deno.test("freeMapped() detaches a buffer only if it cannot release its pages", () => {
@@ -21,7 +22,12 @@ Deno.test("freeMapped() detaches a buffer only if it cannot release its pages", 
   assert.ok(reused.buffer === buffer && !reused.includes(7));
   assert.ok(mappedBytes(100).buffer !== buffer, "a buffer is handed out once");
 
-  freeMapped(buffer);
+  const buffers = [buffer, mappedBytes(100).buffer, mappedBytes(100).buffer];
+  const usedBytes = threadHeap.usedBytes();
+  buffers.forEach(freeMapped);
+  assert.ok(threadHeap.usedBytes() < usedBytes - 2 * MAPPED_BYTES_MIN, "free buffers do not count");
   trimMapped();
-  assert.ok(mappedBytes(100).buffer !== buffer, "an unused buffer is dropped");
+  trimMapped();
+  const positions = buffers.map(() => buffers.indexOf(mappedBytes(100).buffer));
+  assert.deepEqual(positions, [1, 0, -1], "unused buffers are dropped, except for two");
 });
