@@ -110,6 +110,7 @@ Deno.test("parseConfig() returns the documented defaults, with or without serve"
     compressMinBytes: 0,
     sharesHashNames: true,
     snapshotAgeS: 3600,
+    tableBytesMax: 0,
     diskCacheBytes: 0,
     diskCacheDir: null,
     diskCacheValueBytesMin: 1024,

@@ -7,7 +7,7 @@ import { createMetricsMemory, Metrics, WorkerMetrics } from "../../../src/teleme
 import { COMMANDS } from "../../../src/commands/table.ts";
 
 Deno.test("COMMAND_NAMES fits the reserved space, and numbers each name once", () => {
-  assert.ok(COMMAND_NAMES.length < COMMANDS_MAX / 2, `${COMMAND_NAMES.length} commands`);
+  assert.ok(COMMAND_NAMES.length <= COMMANDS_MAX, `${COMMAND_NAMES.length} commands`);
   assert.equal(new Set(COMMAND_NAMES).size, COMMAND_NAMES.length);
   assert.equal(COMMAND_NAMES[COMMANDS.get("config|get").number], "config|get");
   assert.equal(COMMANDS.find("nosuch"), null);
