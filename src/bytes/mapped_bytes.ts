@@ -3,6 +3,7 @@
 // Where possible, freeing releases a buffer's pages instead of detaching it. Once a thread has
 // detached a buffer with several views, V8 checks every access to any buffer, and all commands take
 // a tenth more CPU until the server is restarted.
+import { releasedBuffers } from "../runtime/heap_release.ts";
 import { boundLibc } from "../runtime/libc.ts";
 import { MemoryAdvice } from "../runtime/memory_advice.ts";
 
@@ -18,7 +19,7 @@ const SYSTEM_PAGE_BYTES_MAX = 65_536;
  * Freed buffers of MAPPED_BYTES_MIN. They take only address space, but V8 counts their full size,
  * and would collect garbage after every second one.
  */
-const reusable: ArrayBuffer[] = [];
+const reusable: ArrayBuffer[] = releasedBuffers;
 /** A table's load uses two. New ones for each load would cause a collection after every third. */
 const REUSABLE_COUNT_KEPT = 2;
 
@@ -39,11 +40,6 @@ export function freeMapped(buffer: ArrayBuffer): void {
 /** Leaves half of the surplus reusable buffers to the garbage collector. Called periodically. */
 export function trimMapped(): void {
   reusable.splice(Math.max(REUSABLE_COUNT_KEPT, reusable.length >> 1));
-}
-
-/** Returns the size of the reusable buffers, which V8 counts although they use no memory. */
-export function reusableMappedBytes(): number {
-  return reusable.length * MAPPED_BYTES_MIN;
 }
 
 /** Frees a buffer's memory without waiting for the garbage collector. It must not be used again. */

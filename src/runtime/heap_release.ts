@@ -3,7 +3,6 @@
 // V8 collects when a program allocates, so a thread that has become quiet would keep its garbage,
 // and the buffers of clients that have left, for ever. After one huge command it also lets the heap
 // grow to several times that command's size. The C library then keeps what V8 has freed.
-import { reusableMappedBytes } from "../bytes/mapped_bytes.ts";
 import { TICK_MS } from "../limits.ts";
 import { boundLibc } from "./libc.ts";
 
@@ -166,10 +165,14 @@ export class HeapRelease {
 /** Defined by V8's `--expose-gc`. */
 const { gc } = globalThis as { gc?(options?: Record<string, string>): void };
 
+/** The buffers that wait for reuse without their pages. They do not count as used. */
+export const releasedBuffers: ArrayBuffer[] = [];
+
 export const threadHeap: ThreadHeap = {
   usedBytes() {
     const { heapTotal, external } = Deno.memoryUsage();
-    return heapTotal + external - reusableMappedBytes();
+    const releasedBytes = releasedBuffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    return heapTotal + external - releasedBytes;
   },
   collect() {
     gc?.();
