@@ -271,3 +271,23 @@ Deno.test("a table has 4,096 columns, or rows of 1 MiB, in any database", async 
   await ask(server, "SWAPDB", "0", "3");
   assert.deepEqual(await ask(server, "TABLE.GET", "users", "IDS", "4"), [["a", "0.1", "b", 4]]);
 });
+
+Deno.test("a load's ID, which becomes part of a file's name, must be hexadecimal", async () => {
+  await using test = await setUp();
+  for (const id of ["../../0000000000", "0".repeat(15), "0".repeat(17)]) {
+    const reply = await ask(test.server, "TABLE.LOAD", "BEGIN", "users", id);
+    assert.match(`${reply}`, /16 hexadecimal digits/);
+  }
+  assert.equal(await ask(test.server, "DBSIZE"), 0);
+});
+
+Deno.test("a repeated commit replies with its version, and changes nothing", async () => {
+  await using test = await setUp();
+  const { server } = test;
+  await test.loadNight(1);
+  const manifest = await ask(server, "GET", "mayfly-table:users:{users}") as string;
+  const [{ id, pageCount, bytes, rowCount }] = JSON.parse(manifest).versions;
+  const counts = [pageCount, bytes, rowCount].map(String);
+  assert.equal(await ask(server, "TABLE.LOAD", "COMMIT", "users", id, ...counts), 1);
+  assert.equal(await ask(server, "GET", "mayfly-table:users:{users}"), manifest);
+});
