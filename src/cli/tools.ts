@@ -8,7 +8,7 @@ import { clusterCommand } from "./cluster/cluster_command.ts";
 import { exportCommand } from "./transfer/export.ts";
 import { importCommand } from "./transfer/import.ts";
 import { pingCommand } from "./ping.ts";
-import { tableCommand } from "./tables/versions/table_command.ts";
+import { tableCommand } from "./tables/table_command.ts";
 import { EXIT_USAGE, ToolFailure, type ToolOutput } from "./tool_failure.ts";
 import { walCommand } from "./wal/wal.ts";
 import { idleOptionWarnings } from "./idle_options.ts";

@@ -4,7 +4,7 @@ import { counted } from "../../config/counted.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { randomId } from "../../tables/table_keys.ts";
 import type { RawReply } from "../client/connection.ts";
-import { type ClaimClient, LoadClaim } from "../tables/versions/load_claim.ts";
+import { type ClaimClient, LoadClaim } from "../tables/load_claim.ts";
 import type { Words } from "./log_reader.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";
 import { restoreEach, restoreTable } from "./table_restore.ts";

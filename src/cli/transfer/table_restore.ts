@@ -5,7 +5,7 @@ import { runPaced } from "../../runtime/pacing.ts";
 import { fileBytesOf, type FileDescription } from "../../tables/file_format.ts";
 import { fileIdOf } from "../../tables/manifest.ts";
 import { FILES_FORMAT } from "../../tables/stored_json.ts";
-import type { ClaimClient, LoadClaim } from "../tables/versions/load_claim.ts";
+import type { ClaimClient, LoadClaim } from "../tables/load_claim.ts";
 import type { CopiedTable, SpooledTable, TableSpool } from "./table_spool.ts";
 
 /** Small tables wait mostly for the syncs of their files, which can overlap. */

@@ -1,8 +1,8 @@
 // Parquet files that are damaged at random, that have a huge page, or that change while they are read.
 import assert from "node:assert/strict";
-import { Cells } from "../../../src/cli/tables/cells.ts";
-import { readParquetFooter } from "../../../src/cli/tables/parquet/parquet_file.ts";
-import { Table } from "../../../src/cli/tables/table.ts";
+import { Cells } from "../../../src/cli/parquet/cells.ts";
+import { readParquetFooter } from "../../../src/cli/parquet/format/parquet_file.ts";
+import { ParquetDataset } from "../../../src/cli/parquet/parquet_dataset.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
 import fc from "../../support/seeded_fast_check.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -15,7 +15,7 @@ const COLUMNS = {
 };
 
 /** Reads all rows, and returns their number. */
-function countRows(table: Table): number {
+function countRows(table: ParquetDataset): number {
   let rowCount = 0;
   for (const { columns, count } of table.slices(table.names, 1000, Infinity)) {
     for (const cells of columns) assert.equal(cells.count, count);
@@ -38,7 +38,7 @@ Deno.test("a damaged file gives whole rows, or an error that names it", () => {
       for (const [at, byte] of list) bytes[at] = byte;
       Deno.writeFileSync(path, bytes);
       try {
-        const table = new Table(path, assert.fail);
+        const table = new ParquetDataset(path, assert.fail);
         assert.equal(countRows(table), table.rowCount);
       } catch (error) {
         const { message } = error as Error;
@@ -65,7 +65,7 @@ Deno.test("a page of any size is decoded in small steps", () => {
 
 Deno.test("a file that is rewritten after its keys were checked is not read", () => {
   using folder = new DataDirectory();
-  const table = new Table(writeParquet(folder, "t.parquet", COLUMNS), assert.fail);
+  const table = new ParquetDataset(writeParquet(folder, "t.parquet", COLUMNS), assert.fail);
   assert.equal(countRows(table), ID.length);
   writeParquet(folder, "t.parquet", { ...COLUMNS, tag: ID.map(String) });
   assert.throws(() => countRows(table), /it has changed during the import/);

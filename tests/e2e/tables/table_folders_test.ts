@@ -1,7 +1,7 @@
 // `mayfly import` of a folder: parts, markers, partitions, and folders whose files are not the rows.
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
-import { findTableParts } from "../../../src/cli/tables/table_folder.ts";
+import { findTableParts } from "../../../src/cli/parquet/table_folder.ts";
 import {
   hashesOf,
   ids,

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import type { Endpoint } from "../../../src/cli/client/connection.ts";
-import { Cells } from "../../../src/cli/tables/cells.ts";
-import { RowBatch } from "../../../src/cli/tables/row_batch.ts";
-import { TableTarget } from "../../../src/cli/tables/table_target.ts";
+import { Cells } from "../../../src/cli/parquet/cells.ts";
+import { RowBatch } from "../../../src/cli/rows/row_batch.ts";
+import { TableTarget } from "../../../src/cli/rows/table_target.ts";
 import { sleep } from "../../../src/runtime/sleep.ts";
 import { startServer } from "../../support/servers/server.ts";
 import { SimulatedTimers } from "../../support/simulated_timers.ts";

@@ -1,7 +1,7 @@
 // A server with the table `users`, whose rewrites start only when a test lets time pass.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import type { TableInfo } from "../../../src/cli/tables/versions/table_client.ts";
+import type { TableInfo } from "../../../src/cli/tables/table_client.ts";
 import { ids } from "../data/parquet_files.ts";
 import { loadColumns } from "../data/versioned_tables.ts";
 import { until } from "../polling.ts";

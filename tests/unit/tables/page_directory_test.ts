@@ -1,8 +1,8 @@
 // The planning of a version's pages, and the directory that finds them.
 import assert from "node:assert/strict";
-import { PagePlanner } from "../../../src/cli/tables/versions/page_planner.ts";
-import { Partition } from "../../../src/cli/tables/versions/partition.ts";
-import { PARTITIONS, Shuffle } from "../../../src/cli/tables/versions/shuffle.ts";
+import { PagePlanner } from "../../../src/cli/tables/page_planner.ts";
+import { Partition } from "../../../src/cli/tables/partition.ts";
+import { PARTITIONS, Shuffle } from "../../../src/cli/tables/shuffle.ts";
 import {
   decodeDirectory,
   type Directory,

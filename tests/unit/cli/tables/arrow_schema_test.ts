@@ -1,7 +1,7 @@
 // The types in Arrow's schema, and what they make of Parquet's plain integers and bytes.
 import assert from "node:assert/strict";
-import { arrowTypes } from "../../../../src/cli/tables/parquet/arrow_schema.ts";
-import { valueTypeOf } from "../../../../src/cli/tables/parquet/value_types.ts";
+import { arrowTypes } from "../../../../src/cli/parquet/format/arrow_schema.ts";
+import { valueTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 /** From pyarrow: duration[ms], timestamp[s, UTC], date64, time32, UUID, a list and a category. */

@@ -1,6 +1,6 @@
 // The runs in which Parquet stores levels and dictionary indexes.
 import assert from "node:assert/strict";
-import { RunReader } from "../../../../src/cli/tables/parquet/hybrid_runs.ts";
+import { RunReader } from "../../../../src/cli/parquet/format/hybrid_runs.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 const ANY = 2 ** 32;

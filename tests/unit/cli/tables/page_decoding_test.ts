@@ -1,15 +1,15 @@
 // The compression and the encodings of Parquet's pages, sound and damaged.
 import assert from "node:assert/strict";
 import type { Encoding, ParquetType } from "hyparquet";
-import { Cells } from "../../../../src/cli/tables/cells.ts";
+import { Cells } from "../../../../src/cli/parquet/cells.ts";
 import {
   decompressBlock,
   decompressFramesOrBlock,
-} from "../../../../src/cli/tables/parquet/lz4_blocks.ts";
-import { valueReader } from "../../../../src/cli/tables/parquet/page_values.ts";
-import { valueTypeOf } from "../../../../src/cli/tables/parquet/value_types.ts";
-import { listPages } from "../../../../src/cli/tables/parquet/list_pages.ts";
-import { OpenVector } from "../../../../src/cli/tables/open_vector.ts";
+} from "../../../../src/cli/parquet/format/lz4_blocks.ts";
+import { valueReader } from "../../../../src/cli/parquet/format/page_values.ts";
+import { valueTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
+import { listPages } from "../../../../src/cli/parquet/format/list_pages.ts";
+import { OpenVector } from "../../../../src/cli/parquet/open_vector.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 /** Returns a block with the literals, a match that repeats the last 20 times, and a final 7. */

@@ -1,6 +1,6 @@
 // The types and the nulls of the columns that folders stand for.
 import assert from "node:assert/strict";
-import { partitionColumns } from "../../../../src/cli/tables/partition_columns.ts";
+import { partitionColumns } from "../../../../src/cli/parquet/partition_columns.ts";
 
 /** Returns the type of each file's column, or null where its value is null. */
 function typesOf(writer: string, ...texts: string[]): (string | null)[] {

@@ -1,10 +1,10 @@
 // The exact text of a table's numbers, their order, and the set of its keys.
 import assert from "node:assert/strict";
-import { Cells } from "../../../../src/cli/tables/cells.ts";
-import { TIMESTAMP } from "../../../../src/cli/tables/column.ts";
-import { integerCells } from "../../../../src/cli/tables/exact_numbers.ts";
-import { LatestRows } from "../../../../src/cli/tables/latest_rows.ts";
-import { ValueSet } from "../../../../src/cli/tables/value_set.ts";
+import { Cells } from "../../../../src/cli/parquet/cells.ts";
+import { TIMESTAMP } from "../../../../src/cli/parquet/column.ts";
+import { integerCells } from "../../../../src/cli/parquet/exact_numbers.ts";
+import { LatestRows } from "../../../../src/cli/rows/latest_rows.ts";
+import { ValueSet } from "../../../../src/cli/rows/value_set.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 const INT64 = fc.tuple(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), fc.bigInt(0n, 63n))

@@ -1,0 +1,151 @@
+// A load's claim on its table, which it renews until it commits or gives up, and its writes of files.
+import { setImmediate } from "node:timers/promises";
+import { latin1 } from "../../bytes/latin1.ts";
+import { Backoff } from "../../runtime/backoff.ts";
+import type { FileChunk } from "../../tables/file_builder.ts";
+import { type LoadPhase, type Manifest, manifestBytes } from "../../tables/manifest.ts";
+import type { RawReply } from "../client/connection.ts";
+import { onStopSignal } from "../stop_signal.ts";
+import type { Words } from "../transfer/log_reader.ts";
+import type { TableClient } from "./table_client.ts";
+
+const RENEWAL_MS = 2000;
+/** Two writes keep the server and the loader busy. */
+const WRITES_MAX = 2;
+
+/** What a claim needs of a `TableClient`. */
+export interface ClaimClient {
+  readonly target: { readonly map: object | null };
+  ask(name: string, command: Words): Promise<RawReply>;
+}
+
+export class LoadClaim<Client extends ClaimClient = TableClient> implements AsyncDisposable {
+  /** Returns the part of the load that is done, from 0 to 1. */
+  progress: () => number = () => 0;
+  /** Whether the server gets one write at a time, and a rest after one that was delayed. */
+  sparesReaders: boolean = false;
+  /** Why the load was refused, for the server's log. It must have no values of rows. */
+  refusal: string | null = null;
+  /** Whether the renewals report the phase, which a cluster's older nodes would reject. */
+  readonly #hasPhases: boolean;
+  readonly #ending: AbortController = new AbortController();
+  readonly #signals: Disposable | null;
+  readonly #writes: Promise<void>[] = [];
+  readonly #backoff: Backoff = new Backoff();
+  #timer: ReturnType<typeof setInterval> | undefined;
+  #isHeld = false;
+  #phase: LoadPhase = "reading";
+  #progressAtMs: number = performance.now();
+
+  /** Only a tool `handlesSignals`, and not the server's import at startup. */
+  constructor(
+    readonly client: Client,
+    readonly name: string,
+    readonly id: string,
+    handlesSignals: boolean = true,
+  ) {
+    const interrupt = (): void => this.#ending.abort(new Error("the load was interrupted"));
+    this.#signals = handlesSignals ? onStopSignal(interrupt) : null;
+    this.#hasPhases = client.target.map === null;
+  }
+
+  /** It is aborted by Ctrl-C, when the claim is lost, and when a write fails. */
+  get signal(): AbortSignal {
+    return this.#ending.signal;
+  }
+
+  /** Throws if another load holds the table. */
+  async take(): Promise<void> {
+    await this.step("BEGIN");
+    this.#isHeld = true;
+    this.#timer = setInterval(
+      () => this.#renew().catch((error) => this.#ending.abort(error)),
+      RENEWAL_MS,
+    );
+  }
+
+  /** The next renewal reports it. */
+  noteProgress(phase: LoadPhase): void {
+    this.#phase = phase;
+    this.#progressAtMs = performance.now();
+  }
+
+  step(name: string, ...args: readonly (string | number | Uint8Array)[]): Promise<RawReply> {
+    const words = args.map((it) => typeof it === "number" ? String(it) : it);
+    return this.client.ask(this.name, ["TABLE.LOAD", name, this.name, this.id, ...words]);
+  }
+
+  /**
+   * Reserves the space for files of these lengths, and returns whether the next load would fit too.
+   * Throws if the server lacks the space. `onDropped` gets each old version that was in the way.
+   */
+  async create(lengths: readonly number[], onDropped?: (number: number) => void): Promise<boolean> {
+    this.noteProgress("writing");
+    await this.#renew();
+    try {
+      while (true) {
+        const [outcome, number] = await this.step("CREATE", ...lengths) as [Uint8Array, number];
+        if (latin1(outcome) === "created") return number === 1;
+        onDropped?.(number);
+      }
+    } catch (error) {
+      this.refusal = (error as Error).message;
+      throw error;
+    }
+  }
+
+  /** Starts to write a range of the file with this index. The chunk may change once it resolves. */
+  async write(index: number, chunk: FileChunk): Promise<void> {
+    if (this.#writes.length >= (this.sparesReaders ? 1 : WRITES_MAX)) await this.#writes.shift();
+    this.signal.throwIfAborted();
+    this.#writes.push(this.#write(index, chunk).catch((error) => this.#ending.abort(error)));
+    // The sockets make progress only while the event loop runs.
+    await setImmediate();
+  }
+
+  /** Waits for all writes. Throws if one has failed. */
+  async flush(): Promise<void> {
+    await Promise.all(this.#writes.splice(0));
+    this.signal.throwIfAborted();
+  }
+
+  /** Returns the version's number. */
+  async commit(args: readonly (string | number)[]): Promise<number> {
+    return await this.#end("COMMIT", args) as number;
+  }
+
+  /** Replaces the table by this manifest, whose versions are the claim's files in their order. */
+  async restore(manifest: Manifest): Promise<void> {
+    await this.#end("RESTORE", [manifestBytes(manifest)]);
+  }
+
+  /** If the server does not answer, the claim expires. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.all(this.#writes);
+    const reason = this.#hasPhases && this.refusal !== null ? [this.refusal] : [];
+    if (this.#isHeld) await this.step("ABORT", ...reason).catch(() => {});
+    this.#signals?.[Symbol.dispose]();
+  }
+
+  async #end(name: string, args: readonly (string | number | Uint8Array)[]): Promise<RawReply> {
+    await this.flush();
+    this.noteProgress("committing");
+    const reply = await this.step(name, ...args);
+    this.#isHeld = false;
+    return reply;
+  }
+
+  async #write(index: number, { offset, bytes }: FileChunk): Promise<void> {
+    const startMs = performance.now();
+    await this.step("WRITE", index, offset, bytes);
+    this.noteProgress("writing");
+    if (this.sparesReaders) await this.#backoff.restAfter(startMs);
+  }
+
+  #renew(): Promise<RawReply> {
+    const idleMs = Math.floor(performance.now() - this.#progressAtMs);
+    const phase = this.#hasPhases ? [this.#phase, idleMs] : [];
+    return this.step("RENEW", Math.floor(100 * this.progress()), ...phase);
+  }
+}

@@ -1,0 +1,198 @@
+// Turns a file's columns into a table's rows, a block at a time, and counts what the schema records.
+import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
+import { HAS_NULLS } from "../../tables/list_value.ts";
+import { hashOf } from "../../tables/page_format.ts";
+import { type Cell, isVariable, RowLayout } from "../../tables/row_layout.ts";
+import { ROW_BYTES_MAX, type TableColumn } from "../../tables/schema.ts";
+import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+import { Cells } from "../parquet/cells.ts";
+import { ColumnCursor } from "../parquet/column.ts";
+import { shown } from "../rows/key_check.ts";
+import type { OpenFile } from "../parquet/parquet_dataset.ts";
+import { hasElement, hasValue } from "./blank_columns.ts";
+import { setNullBit, writeCells } from "./fixed_cells.ts";
+import type { KeptRows } from "./kept_rows.ts";
+import { BLOCK_ROWS_MAX, KeyEncoder, KeyError } from "./key_encoder.ts";
+import { LiveKeyCheck } from "./live_declaration.ts";
+import type { Shuffle } from "./shuffle.ts";
+import { storedColumn, type TypedColumns } from "./typed_columns.ts";
+
+/** A block of this size stays in the processor's cache. */
+const BLOCK_BYTES = 196_608;
+/** With fewer rows, the calls for each column of a wide table would cost more than its values. */
+const BLOCK_ROWS_MIN = 16;
+const MIXED_LENGTHS = -1;
+
+/** A column in the rows' tails, with its values in the block. */
+interface TailColumn {
+  readonly cell: Cell;
+  readonly values: Cells;
+  /** The length of its lists so far. */
+  length: number | null;
+}
+
+export class RowEncoder {
+  readonly layout: RowLayout;
+  readonly #keys: KeyEncoder;
+  readonly #liveKeys: LiveKeyCheck | null;
+  readonly #nullCounts: number[];
+  /** The columns that have a value other than null and NaN. */
+  readonly #filled = new Set<Cell>();
+  readonly #tails: ReadonlyMap<Cell, TailColumn>;
+  readonly #tailList: readonly TailColumn[];
+  #cells: WordBuffer = WordBuffer.of(0);
+  #blockRows: number = BLOCK_ROWS_MIN;
+
+  constructor(readonly typed: TypedColumns, readonly seed: number, readonly shuffle: Shuffle) {
+    this.layout = new RowLayout(typed);
+    this.#keys = new KeyEncoder(typed.keys);
+    this.#liveKeys = typed.live === undefined ? null : new LiveKeyCheck(typed.live, this.layout);
+    this.#nullCounts = typed.columns.map(() => 0);
+    this.#tailList = this.layout.cells.filter(({ column }) => isVariable(column))
+      .map((cell) => ({ cell, values: new Cells("BYTES"), length: null }));
+    this.#tails = new Map(this.#tailList.map((tail) => [tail.cell, tail]));
+  }
+
+  /** The columns, with the counts of the rows so far. */
+  get columns(): TableColumn[] {
+    return this.layout.cells.map((cell, i): TableColumn => {
+      const length = this.#tails.get(cell)?.length ?? MIXED_LENGTHS;
+      const nullCount = this.#nullCounts[i];
+      const isBlank = !this.#filled.has(cell) && nullCount < this.shuffle.rowCount;
+      const column = { ...cell.column, nullCount, ...isBlank && { isBlank } };
+      if (length !== MIXED_LENGTHS) return { ...column, length };
+      const { form, ...plain } = column.type;
+      return form === "fixed" ? { ...column, type: plain } : column;
+    });
+  }
+
+  /** Adds a file's rows to the shuffle, and yields the number of those that are done. */
+  *encode(file: OpenFile, kept: KeptRows | null): Generator<number> {
+    const open = (column: TableColumn): ColumnCursor =>
+      new ColumnCursor(storedColumn(column, file, kept), file.handle);
+    const keys = this.typed.keys.map(open);
+    const columns = this.typed.columns.map(open);
+    const all = [...this.typed.keys, ...this.typed.columns];
+    const varying = [...keys, ...columns].filter((_, i) => isVariable(all[i]));
+    const rowCount = kept?.countIn(file.firstRow, file.firstRow + file.rowCount) ?? file.rowCount;
+    for (let done = 0; done < rowCount;) {
+      // The last block says nothing about the lengths of the next values.
+      const count = file.read(() =>
+        varying.reduce(
+          (countMax, cursor) => cursor.countWithin(countMax, BLOCK_BYTES),
+          Math.min(this.#blockRows, rowCount - done),
+        )
+      );
+      const keyError = file.read(() => this.#readBlock(keys, columns, count));
+      if (keyError !== null) {
+        const row = kept === null ? `row ${done + keyError.row + 1}` : "a row";
+        throw new Error(`${keyError.message} in ${row} of ${file.path}`);
+      }
+      this.#liveKeys?.check(this.#keys, count);
+      const bytesBefore = this.shuffle.rowBytes;
+      this.#addRows(count);
+      const fitting = Math.floor(BLOCK_BYTES * count / (this.shuffle.rowBytes - bytesBefore));
+      this.#blockRows = Math.max(BLOCK_ROWS_MIN, Math.min(fitting, BLOCK_ROWS_MAX));
+      done += count;
+      yield done;
+    }
+  }
+
+  #readBlock(keys: ColumnCursor[], columns: ColumnCursor[], count: number): KeyError | null {
+    try {
+      this.#keys.read(keys, count);
+    } catch (error) {
+      if (error instanceof KeyError) return error;
+      throw error;
+    }
+    const { cells, cellWords: stride } = this.layout;
+    const words = this.#cells.withCapacity(4 * stride * count);
+    this.#cells = words;
+    words.i32.fill(0, 0, stride * count);
+    for (const [i, cell] of cells.entries()) {
+      const tail = this.#tails.get(cell);
+      if (tail !== undefined) this.#nullCounts[i] += this.#readTail(tail, columns[i], count);
+      else {
+        columns[i].visit(count, (page, start, end, done) => {
+          const rows = { words, first: done * stride, stride };
+          this.#nullCounts[i] += writeCells(rows, cell, page, start, end);
+          if (this.#filled.has(cell)) return;
+          if (hasValue(cell.column.type, page, start, end)) this.#filled.add(cell);
+        });
+      }
+    }
+    return null;
+  }
+
+  /** Returns the number of nulls. */
+  #readTail(tail: TailColumn, cursor: ColumnCursor, count: number): number {
+    const { cell, values } = tail;
+    const { element } = cell.column.type;
+    let isFilled = this.#filled.has(cell);
+    values.clear();
+    cursor.read(count, values);
+    let nullCount = 0;
+    for (let row = 0; row < count; row++) {
+      if (values.isNull(row)) {
+        setNullBit(this.#cells.u8, 4 * row * this.layout.cellWords, cell);
+        nullCount++;
+        continue;
+      }
+      isFilled ||= element === undefined || hasElement(element, values, row);
+      if (element !== undefined) {
+        const length = values.view.getUint32(values.startOf(row), true) % HAS_NULLS;
+        tail.length = (tail.length ?? length) === length ? length : MIXED_LENGTHS;
+      }
+    }
+    if (isFilled) this.#filled.add(cell);
+    return nullCount;
+  }
+
+  #addRows(count: number): void {
+    const { layout: { cellWords, headWords }, seed, shuffle } = this;
+    const { words: keys, starts } = this.#keys;
+    const cells = this.#cells;
+    const hasTails = this.#tailList.length > 0;
+    for (let row = 0; row < count; row++) {
+      const keyStart = starts[row];
+      const keyEnd = starts[row + 1];
+      const tailWords = hasTails ? this.#writeEnds(row) + 3 >> 2 : 0;
+      const rowWords = headWords + keyEnd - keyStart + cellWords + tailWords;
+      if (4 * rowWords > ROW_BYTES_MAX) throw this.#longRowError(keyStart);
+      const { words, start, end } = shuffle.add(hashOf(keys.i32, keyStart, keyEnd, seed), rowWords);
+      const cellsAt = start + headWords + keyEnd - keyStart;
+      words.i32[start] = rowWords;
+      copyWords(keys, keyStart, keyEnd, words, start + headWords);
+      copyWords(cells, row * cellWords, (row + 1) * cellWords, words, cellsAt);
+      if (tailWords === 0) continue;
+      words.i32[end - 1] = 0;
+      this.#writeTail(row, words, 4 * (cellsAt + cellWords));
+    }
+  }
+
+  /** Returns the length of the row's tail. */
+  #writeEnds(row: number): number {
+    const first = row * this.layout.cellWords;
+    let end = 0;
+    for (const { cell, values } of this.#tailList) {
+      end += values.endOf(row) - values.startOf(row);
+      this.#cells.i32[first + cell.at / 4] = end;
+    }
+    return end;
+  }
+
+  #writeTail(row: number, to: WordBuffer, at: number): void {
+    for (const { values } of this.#tailList) {
+      const start = values.startOf(row);
+      const bytes = values.endOf(row) - start;
+      if (bytes > SHORT_COPY_BYTES_MAX) to.u8.set(values.bytesOf(row), at);
+      else copyExactly(values.view, start, bytes, to.view, at);
+      at += bytes;
+    }
+  }
+
+  #longRowError(keyStart: number): Error {
+    const key = shown(this.layout.keyText(this.#keys.words, keyStart));
+    return new Error(`the row with the key ${key} is longer than ${ROW_BYTES_MAX} bytes`);
+  }
+}

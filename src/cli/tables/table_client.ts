@@ -1,0 +1,149 @@
+// What the `mayfly table` commands ask a server about its tables.
+import { resultOf, runPaced, type WaitingWork } from "../../runtime/pacing.ts";
+import { CHUNK_BYTES } from "../../tables/file_builder.ts";
+import { fileNameOf } from "../../tables/file_format.ts";
+import type { ByteSource } from "../../tables/file_reading.ts";
+import {
+  type Manifest,
+  parseManifest,
+  type Version,
+  type VersionState,
+} from "../../tables/manifest.ts";
+import { parseSchema, type StringSchema } from "../../tables/schema.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { manifestKey, schemaKey } from "../../tables/table_keys.ts";
+import { type ClientOptions, endpointOf } from "../client/client_options.ts";
+import { ErrorReply, type RawReply } from "../client/connection.ts";
+import type { Words } from "../transfer/log_reader.ts";
+import { TableTarget } from "../rows/table_target.ts";
+
+export interface ServerOptions extends ClientOptions {
+  readonly db?: number;
+}
+
+export interface ColumnInfo {
+  readonly name: string;
+  readonly type: string;
+  readonly nulls: number;
+  readonly live: number;
+}
+
+export interface VersionInfo {
+  readonly version: number;
+  readonly age_seconds: number;
+  readonly rows: number;
+  readonly bytes: number;
+  readonly pages: number;
+  readonly bad_pages: number;
+  readonly live_key: string | null;
+  readonly key: readonly ColumnInfo[];
+  readonly columns: readonly ColumnInfo[];
+  readonly state: VersionState;
+  readonly resident: number;
+  readonly rewrite_pending: number;
+}
+
+/** The reply of TABLE.INFO. */
+export interface TableInfo {
+  readonly name: string;
+  readonly served: number | null;
+  readonly max_age_seconds: number | null;
+  readonly loading: number;
+  readonly load_percent: number | null;
+  readonly abandoned: number;
+  readonly versions: readonly VersionInfo[];
+  readonly keep: number;
+  readonly load_phase: string | null;
+  readonly load_idle_seconds: number | null;
+  readonly disk_reads: number;
+}
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export class TableClient implements Disposable {
+  constructor(readonly target: TableTarget) {}
+
+  static async connect(options: ServerOptions): Promise<TableClient> {
+    return new TableClient(await TableTarget.find(endpointOf(options), options.db ?? 0));
+  }
+
+  /** Sends a command that is safe to repeat to the primary of the table `name`. */
+  async ask(name: string, command: Words): Promise<RawReply> {
+    const { target } = this;
+    const key = new TextEncoder().encode(name);
+    try {
+      return await target.retrying(() =>
+        target.withLink(target.ownerOf(key), (link) => link.ask(command))
+      );
+    } catch (cause) {
+      if (cause instanceof ErrorReply && cause.reason.startsWith("NOPERM") && name !== "") {
+        throw new Error(`for the table '${name}', ${cause.message}`, { cause });
+      }
+      if (cause instanceof ErrorReply && cause.reason.startsWith("CROSSSLOT")) {
+        throw new Error(
+          "a cluster of several groups cannot switch these tables at once: switch one after the " +
+            "other, and let readers pass the first table's version to the second",
+          { cause },
+        );
+      }
+      if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
+      const reason = cause.reason.startsWith("ERR unknown command")
+        ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`
+        : cause.reason.slice("ERR ".length);
+      throw new TableError(reason);
+    }
+  }
+
+  async names(): Promise<string[]> {
+    return (await this.ask("", ["TABLE.LIST"]) as Uint8Array[]).map((it) => decoder.decode(it));
+  }
+
+  async info(name: string): Promise<TableInfo> {
+    return mapOf(await this.ask(name, ["TABLE.INFO", name]) as RawReply[]) as TableInfo;
+  }
+
+  async manifest(name: string): Promise<Manifest> {
+    const bytes = await this.ask(name, ["GET", manifestKey(name)]);
+    if (bytes === null) throw new Error(`no such table '${name}'`);
+    return parseManifest(bytes as Uint8Array, name);
+  }
+
+  /** Returns null if the schema is missing. */
+  async schema(name: string, { id }: Version): Promise<StringSchema | null> {
+    const bytes = await this.ask(name, ["GET", schemaKey(name, id)]) as Uint8Array | null;
+    return bytes && parseSchema(bytes, `the schema of the table '${name}'`);
+  }
+
+  /** Returns the file of a kept version. */
+  fileOf(name: string, { id, bytes }: Version): ByteSource {
+    const ask = (offset: number, length: number): Promise<RawReply> =>
+      this.ask(name, ["TABLE.LOAD", "READ", name, id, `${offset}`, `${length}`]);
+    function* read(into: Uint8Array, offset: number): WaitingWork {
+      for (let at = 0; at < into.length; at += CHUNK_BYTES) {
+        const length = Math.min(CHUNK_BYTES, into.length - at);
+        into.set((yield* resultOf(ask(offset + at, length))) as Uint8Array, at);
+      }
+    }
+    return { fileName: fileNameOf(name, id), bytes, read };
+  }
+
+  [Symbol.dispose](): void {
+    this.target[Symbol.dispose]();
+  }
+}
+
+/** Runs work that reads a `ByteSource` in a tool, which has no other clients to serve. */
+export async function completed<Result>(work: WaitingWork<Result>): Promise<Result> {
+  return (await runPaced(work, { sliceMs: Infinity, pause: () => Promise.resolve() }))!;
+}
+
+/** In RESP2, a map is an array of names and values. Each array within this reply holds maps. */
+function mapOf(pairs: readonly RawReply[]): object {
+  const valueOf = (reply: RawReply): unknown => {
+    if (Array.isArray(reply)) return reply.map((map) => mapOf(map as RawReply[]));
+    return reply instanceof Uint8Array ? decoder.decode(reply) : reply;
+  };
+  return Object.fromEntries(
+    pairs.flatMap((name, i) => i % 2 === 0 ? [[valueOf(name), valueOf(pairs[i + 1])]] : []),
+  );
+}

@@ -1,0 +1,203 @@
+// `mayfly table load`: checks a file, stores it as a new version, and switches to it.
+import { setImmediate } from "node:timers/promises";
+import { counted } from "../../config/counted.ts";
+import { formatMemorySize } from "../../config/memory_size.ts";
+import { isBug } from "../../process/thread_failure.ts";
+import { readDescription } from "../../tables/file_reading.ts";
+import { templateText } from "../../tables/live_columns.ts";
+import { hasFiles, type Manifest, servedVersion, type Version } from "../../tables/manifest.ts";
+import type { Schema, TableColumn } from "../../tables/schema.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { randomId } from "../../tables/table_keys.ts";
+import type { ToolOutput } from "../tool_failure.ts";
+import { ProgressLine } from "../transfer/progress_line.ts";
+import { missingKeyError } from "../rows/column_choice.ts";
+import { columnLines, latestLines } from "../rows/summary_lines.ts";
+import { RowRate } from "../rows/row_rate.ts";
+import { ParquetDataset } from "../parquet/parquet_dataset.ts";
+import { EncodedVersion } from "./encoded_version.ts";
+import { uploadFile } from "./file_upload.ts";
+import { withLiveColumns } from "./live_declaration.ts";
+import type { LiveOptions } from "./live_options.ts";
+import { LoadClaim } from "./load_claim.ts";
+import { stringOverheadBytes, uploadStrings } from "./string_upload.ts";
+import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { typedColumns } from "./typed_columns.ts";
+import { doubtsAbout, textOf, type VersionFacts } from "./version_doubts.ts";
+
+const SHOWN_DOUBTS_MAX = 10;
+const STRING_VERSIONS_MAX = 2;
+
+export interface LoadOptions extends ServerOptions, LiveOptions {
+  readonly key?: readonly string[];
+  readonly columns?: readonly string[];
+  readonly latest?: string;
+  readonly rate?: number;
+  /** In seconds. */
+  readonly maxAge?: number;
+  readonly version?: number;
+  readonly keep?: number;
+  readonly switch: boolean;
+  readonly force?: true;
+}
+
+type Served = Version & VersionFacts;
+
+export async function loadTable(
+  name: string,
+  path: string,
+  options: LoadOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using line = new ProgressLine(output.progress);
+  const table = new ParquetDataset(path, output.warn, options.key);
+  if (options.key === undefined) throw missingKeyError(table, (column) => column);
+  const typed = withLiveColumns(typedColumns(table, options.key, options.columns), options);
+  using client = await TableClient.connect(options);
+  await using claim = new LoadClaim(client, name, randomId());
+  await claim.take();
+  const manifest = await client.manifest(name);
+  const inFile = hasFiles(manifest);
+  using version = new EncodedVersion(table, typed, claim.id, line);
+  claim.progress = () => version.progress;
+  await check(version, claim, manifest, options);
+  const served = await findServed(client, name);
+  if (served !== null && !options.force) refuseDoubts(version, claim, served);
+  claim.sparesReaders = served !== null;
+  const warn = (text: string): void => {
+    line.clear();
+    output.warn(text);
+  };
+  const rate = new RowRate(options.rate);
+  claim.signal.throwIfAborted();
+  const upload = inFile
+    ? uploadFile(version, claim, rate, warn)
+    : uploadStrings(version, claim, rate);
+  const bytes = await upload.catch((cause) => {
+    if (isBug(cause)) throw cause;
+    const reason = (cause as Error).message.replace(/\.$/, "");
+    throw new Error(`${reason}. The new version was not switched to`, { cause });
+  });
+  const number = await commit(version, claim, bytes, inFile, options);
+  line.clear();
+  const state = options.switch ? "is served" : "is staged";
+  const headline = `${name}: version ${number} ${state}, loaded in ${line.seconds.toFixed(2)} s`;
+  output.print(`${[headline, ...describe(version, bytes, served)].join("\n  ")}\n`);
+}
+
+/** Checks the flags, and reads the whole source. */
+async function check(
+  version: EncodedVersion,
+  claim: LoadClaim,
+  manifest: Manifest,
+  options: LoadOptions,
+): Promise<void> {
+  try {
+    if (options.version !== undefined && options.version <= manifest.lastNumber) {
+      throw new Error(`--version must be above ${manifest.lastNumber}, the table's last number`);
+    }
+    if (!hasFiles(manifest) && (options.keep ?? 0) > STRING_VERSIONS_MAX) {
+      throw new Error(`a table that is not in files, as in a cluster, takes only --keep 1 or 2`);
+    }
+    await version.read({
+      ...options,
+      ...!hasFiles(manifest) && { pageOverheadBytes: stringOverheadBytes(claim) },
+      allowsTies: options.force ?? false,
+      signal: claim.signal,
+      onProgress: () => claim.noteProgress(version.isChecking ? "checking" : "reading"),
+    });
+  } catch (error) {
+    // The error may quote a row.
+    if (!claim.signal.aborted) claim.refusal = "its source or its flags failed a check";
+    throw error;
+  }
+}
+
+/** Returns null also if its schema cannot be read, so that a load can replace a damaged version. */
+async function findServed(client: TableClient, name: string): Promise<Served | null> {
+  const manifest = await client.manifest(name);
+  const version = servedVersion(manifest);
+  if (version === undefined) return null;
+  try {
+    const schema = hasFiles(manifest)
+      ? (await completed(readDescription(client.fileOf(name, version)))).schema
+      : await client.schema(name, version);
+    return schema && { ...version, schema };
+  } catch (error) {
+    TableError.from(error);
+    const isReplaced = servedVersion(await client.manifest(name))?.id !== version.id;
+    return isReplaced ? findServed(client, name) : null;
+  }
+}
+
+function refuseDoubts(version: EncodedVersion, claim: LoadClaim, served: Served): void {
+  const doubts = doubtsAbout({ schema: version.schema, rowCount: version.rowCount }, served);
+  if (doubts.length === 0) return;
+  const moreCount = doubts.splice(SHOWN_DOUBTS_MAX).length;
+  if (moreCount > 0) doubts.push(`and ${moreCount} more`);
+  claim.refusal = `it is suspicious: ${doubts.join("; ")}`;
+  throw new Error(
+    `${version.table.path} is suspicious beside version ${served.number}, which stays served: ` +
+      `${doubts.join("; ")}. If that is intended, pass --force`,
+  );
+}
+
+/** Returns the version's number. */
+async function commit(
+  version: EncodedVersion,
+  claim: LoadClaim,
+  bytes: number,
+  inFile: boolean,
+  { version: chosen, maxAge, keep, switch: switches }: LoadOptions,
+): Promise<number> {
+  const committed = claim.commit([
+    version.plan.pageCount,
+    bytes,
+    version.rowCount,
+    ...chosen === undefined ? [] : ["VERSION", chosen],
+    ...maxAge === undefined ? [] : ["MAXAGE", maxAge],
+    ...switches ? [] : ["STAGE"],
+    ...keep === 1 ? ["ONLY"] : keep !== undefined && inFile ? ["KEEP", keep] : [],
+  ]);
+  // Freeing the temporary file takes about as long as the server's part.
+  const freed = setImmediate().then(() => version[Symbol.dispose]());
+  const [number] = await Promise.all([committed, freed]);
+  return number;
+}
+
+/** Each line also has the served version's facts, where those differ. */
+function describe(version: EncodedVersion, bytes: number, served: Served | null): string[] {
+  const { table, schema, kept, rowCount } = version;
+  const compared = (text: string, old: string | undefined): string =>
+    served === null || text === old ? text : `${text} (version ${served.number}: ${old ?? "none"})`;
+  const sizeOf = ({ rowCount, bytes }: Pick<Version, "rowCount" | "bytes">): string =>
+    `${counted(rowCount, "row")}, ${formatMemorySize(bytes)}`;
+  const texts = textsOf(schema);
+  const old = served === null ? new Map<string, string>() : textsOf(served.schema);
+  const names = [...new Set([...texts.keys(), ...old.keys()])];
+  const lines = [
+    served === null
+      ? sizeOf({ rowCount, bytes })
+      : `${sizeOf({ rowCount, bytes })} (version ${served.number}: ${sizeOf(served)})`,
+    ...columnLines(names.map((it) => [it, compared(texts.get(it) ?? "dropped", old.get(it))])),
+  ];
+  return kept === null
+    ? lines
+    : [...lines, ...latestLines(table.rowCount - rowCount, kept.tieCount)];
+}
+
+function textsOf(schema: Schema): Map<string, string> {
+  const texts = new Map([
+    ...schema.keys.map((it) => [it.name, `${textOf(it)}, key`] as const),
+    ...schema.columns.map((it) => [it.name, valuesText(it)] as const),
+  ]);
+  for (const it of schema.live?.columns ?? []) {
+    texts.set(it.name, `${texts.get(it.name) ?? textOf(it)}, live from ${templateText(schema)}`);
+  }
+  return texts;
+}
+
+function valuesText(column: TableColumn): string {
+  const blank = column.isBlank ? ", and no values" : "";
+  return `${textOf(column)}, ${counted(column.nullCount, "null")}${blank}`;
+}

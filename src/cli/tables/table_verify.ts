@@ -1,0 +1,209 @@
+// `mayfly table verify`: builds a version's pages again from a file, and compares them.
+import { compareBytes, FlatBytes } from "../../bytes/piecewise_bytes.ts";
+import { latin1 } from "../../bytes/latin1.ts";
+import { counted } from "../../config/counted.ts";
+import { ErasedKeys } from "../../tables/erased_keys.ts";
+import { readDescription, readIndex } from "../../tables/file_reading.ts";
+import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
+import { decodeDirectory, type Directory } from "../../tables/page_directory.ts";
+import { PageScheme } from "../../tables/page_format.ts";
+import { type Cell, isVariable, NONE, type RowLayout } from "../../tables/row_layout.ts";
+import type { Schema } from "../../tables/schema.ts";
+import { SurvivingPages } from "../../tables/surviving_pages.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { erasedKey, pagePrefix } from "../../tables/table_keys.ts";
+import { typeText } from "../../tables/value_type.ts";
+import { WordBuffer } from "../../tables/word_buffer.ts";
+import type { ToolOutput } from "../tool_failure.ts";
+import { ProgressLine } from "../transfer/progress_line.ts";
+import { SkippedKeys } from "../transfer/skipped_keys.ts";
+import { RowRate } from "../rows/row_rate.ts";
+import { ParquetDataset } from "../parquet/parquet_dataset.ts";
+import { EncodedVersion } from "./encoded_version.ts";
+import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { batchesOf } from "./string_upload.ts";
+import { type TypedColumns, typedColumns } from "./typed_columns.ts";
+
+export interface VerifyOptions extends ServerOptions {
+  readonly latest?: string;
+  readonly version?: number;
+}
+
+/** A page's rows by the bytes of their keys. Each has its key for messages, and its cells and tail. */
+type Rows = Map<string, { readonly key: string; readonly rest: WordBuffer }>;
+
+/** A version on the server. */
+interface StoredPages {
+  readonly schema: Schema;
+  readonly seed: string;
+  readonly directory: Directory;
+  compare(version: EncodedVersion, comparison: PageComparison): Promise<void>;
+}
+
+export async function verifyTable(
+  name: string,
+  path: string,
+  options: VerifyOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using client = await TableClient.connect(options);
+  while (true) {
+    const manifest = await client.manifest(name);
+    try {
+      return await verifyVersion(client, name, manifest, path, options, output);
+    } catch (error) {
+      TableError.from(error);
+      if (hasSameVersions(manifest, await client.manifest(name))) throw error;
+      output.warn(
+        `the table '${name}' was loaded or rewritten meanwhile, so the comparison starts again`,
+      );
+    }
+  }
+}
+
+async function verifyVersion(
+  client: TableClient,
+  name: string,
+  manifest: Manifest,
+  path: string,
+  options: VerifyOptions,
+  output: ToolOutput,
+): Promise<void> {
+  using line = new ProgressLine(output.progress);
+  const stored = manifest.versions.find((it) => it.number === (options.version ?? manifest.served));
+  if (stored === undefined) {
+    const missing = options.version === undefined ? "served version" : `version ${options.version}`;
+    throw new Error(`the table '${name}' has no ${missing}`);
+  }
+  const pages = await (hasFiles(manifest) ? openFile : openStrings)(client, name, stored);
+  const { schema, seed, directory } = pages;
+  const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
+  const table = new ParquetDataset(path, output.warn, key);
+  const typed = typedColumns(table, key, columns);
+  checkTypes(typed, schema, path);
+  using version = new EncodedVersion(table, typed, seed, line);
+  await version.read({ ...options, allowsTies: true });
+  const scheme = new PageScheme(seed, directory.pageCount, directory.binBits);
+  const comparison = new PageComparison(version.layout, scheme);
+  await pages.compare(version, comparison);
+  line.clear();
+  const { differences, unequalCount } = comparison;
+  const equal = `${version.rowCount - unequalCount} of ${counted(version.rowCount, "row")} equal`;
+  const headline = `${name}: ${equal} in version ${stored.number}, in ${line.seconds.toFixed(2)} s`;
+  output.print(`${[headline, ...differences.lines("different")].join("\n")}\n`);
+  if (differences.count > 0) throw new Error(`found ${counted(differences.count, "difference")}`);
+}
+
+async function openFile(client: TableClient, name: string, stored: Version): Promise<StoredPages> {
+  const log = stored.erasedCount ? await client.ask(name, ["GET", erasedKey(name)]) : null;
+  const erased = new ErasedKeys().follow(
+    log instanceof Uint8Array ? new FlatBytes(log) : null,
+    stored,
+  );
+  const file = client.fileOf(name, stored);
+  const footer = await completed(readDescription(file));
+  const index = await completed(readIndex(file, footer));
+  const directory = { ...footer, firstSlices: index.firstSlices };
+  async function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
+    const scan = new SurvivingPages(file, footer, index, erased);
+    let doneCount = 0;
+    for (const { number, bytes, rowCount } of version.pages(directory)) {
+      comparison.compare(number, bytes, await completed(scan.next()));
+      doneCount += rowCount;
+      version.reportPages(doneCount);
+    }
+  }
+  return { schema: footer.schema, seed: footer.seed, directory, compare };
+}
+
+async function openStrings(
+  client: TableClient,
+  name: string,
+  stored: Version,
+): Promise<StoredPages> {
+  const schema = await client.schema(name, stored);
+  if (schema === null) throw new Error(`the schema of the table '${name}' is missing`);
+  const directory = decodeDirectory(schema);
+  function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
+    const batches = batchesOf(version, directory, pagePrefix(name, stored.id), new RowRate(), []);
+    return client.target.run(batches, async (batch, link) => {
+      for (const [i, page] of (await link.getStrings(batch)).entries()) {
+        const number = Number(batch.keys.textOf(i).split(":").at(-1));
+        comparison.compare(number, batch.columns[0].bytesOf(i), page);
+      }
+    });
+  }
+  return { schema, seed: stored.id, directory, compare };
+}
+
+function checkTypes(typed: TypedColumns, schema: Schema, path: string): void {
+  const stored = [...schema.keys, ...schema.columns];
+  for (const [i, { name, type }] of [...typed.keys, ...typed.columns].entries()) {
+    if (typeText(type) === typeText(stored[i].type)) continue;
+    throw new Error(
+      `the column ${JSON.stringify(name)} is ${typeText(type)} in ${path}, but ` +
+        `${typeText(stored[i].type)} in the table`,
+    );
+  }
+}
+
+class PageComparison {
+  readonly differences: SkippedKeys = new SkippedKeys();
+  /** The rows of the file that the table lacks, or has with other values. */
+  unequalCount = 0;
+
+  constructor(readonly layout: RowLayout, readonly scheme: PageScheme) {}
+
+  compare(number: number, expected: Uint8Array, stored: Uint8Array | null): void {
+    if (stored !== null && compareBytes(expected, stored) === 0) return;
+    const rows = stored && this.#rowsOf(number, stored);
+    for (const [id, { key, rest }] of this.#rowsOf(number, expected)!) {
+      const other = rows?.get(id);
+      const problem = rows === null
+        ? "the row's page is missing or damaged"
+        : this.#difference(rest, other?.rest);
+      rows?.delete(id);
+      if (problem === null) continue;
+      this.differences.add(problem, key);
+      this.unequalCount++;
+    }
+    for (const { key } of rows?.values() ?? []) this.differences.add("the file lacks the row", key);
+  }
+
+  #difference(expected: WordBuffer, stored: WordBuffer | undefined): string | null {
+    if (stored === undefined) return "the table lacks the row";
+    const cell = this.layout.cells.find((it) =>
+      this.#valueOf(expected, it) !== this.#valueOf(stored, it)
+    );
+    return cell ? `the column ${JSON.stringify(cell.column.name)} has another value` : null;
+  }
+
+  #valueOf({ u8, i32 }: WordBuffer, { column, at, bytes, nullBit, startAt }: Cell): string | null {
+    if (nullBit !== NONE && (u8[nullBit >> 3] >> (nullBit & 7) & 1) === 1) return null;
+    if (!isVariable(column)) return latin1(u8.subarray(at, at + bytes));
+    const tail = u8.subarray(4 * this.layout.cellWords);
+    return latin1(tail.subarray(startAt === NONE ? 0 : i32[startAt / 4], i32[at / 4]));
+  }
+
+  /** Returns null for a damaged page. */
+  #rowsOf(number: number, bytes: Uint8Array): Rows | null {
+    const { layout, scheme } = this;
+    const page = WordBuffer.copyOf(bytes);
+    if (!scheme.isIntact(page.i32, 0, bytes.length >> 2, number)) return null;
+    const rows: Rows = new Map();
+    const pageEnd = page.i32[scheme.headerWords - 1];
+    for (let at = scheme.headerWords; at < pageEnd;) {
+      const end = at + (layout.rowWords || page.i32[at]);
+      const keyStart = at + layout.headWords;
+      if (end <= keyStart + layout.cellWords || end > pageEnd) return null;
+      const keyEnd = keyStart + layout.keyWordsAt(page, keyStart);
+      if (keyEnd <= keyStart || keyEnd + layout.cellWords > end) return null;
+      rows.set(latin1(page.u8.subarray(4 * keyStart, 4 * keyEnd)), {
+        key: layout.keyText(page, keyStart),
+        rest: new WordBuffer(page.u8.subarray(4 * keyEnd, 4 * end)),
+      });
+      at = end;
+    }
+    return rows;
+  }
+}
