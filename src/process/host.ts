@@ -94,6 +94,14 @@ export function readEnvironment(): Record<string, string | undefined> {
   }));
 }
 
+/** The tools share the server's permission set, and only they read AWS's keys and profiles for S3. */
+export function revokeAwsAccess(): void {
+  for (const variable of ["AWS_*", "HOME"]) Deno.permissions.revokeSync({ name: "env", variable });
+  for (const kind of ["homedir", "uid"] as const) {
+    Deno.permissions.revokeSync({ name: "sys", kind });
+  }
+}
+
 /**
  * Lists the variables that may be read, which needs `--ignore-env` or access to all of them. The list
  * omits values that are not UTF-8, so settings must be read by name.

@@ -76,9 +76,9 @@ export function indexBytesOf({ pageCount }: DirectoryShape): number {
 export function descriptionBytes(
   { schema, seed, rowCount, pageCount, binBits, sliceCount, unitBits, unitCount }: FileDescription,
 ): Uint8Array {
-  const { keys, columns, live } = schema;
+  const { keys, columns, live, hasSuccess } = schema;
   const numbers = { rowCount, pageCount, binBits, sliceCount, unitBits, unitCount };
-  const stored = { seed, ...numbers, schema: { keys, columns, live } };
+  const stored = { seed, ...numbers, schema: { keys, columns, live, hasSuccess } };
   return new TextEncoder().encode(JSON.stringify(stored));
 }
 

@@ -1,10 +1,15 @@
 // How the live columns of a version join those of its file.
 import type { Schema, TableColumn } from "./schema.ts";
 
-/** Returns the columns of a reply without COLUMNS: the file's, and then the further live ones. */
+/** Returns the columns of a reply without COLUMNS: the file's, and the further live ones in their places. */
 export function replyColumns({ columns, live }: Pick<Schema, "columns" | "live">): TableColumn[] {
   const names = new Set(columns.map(({ name }) => name));
-  return [...columns, ...live?.columns.filter(({ name }) => !names.has(name)) ?? []];
+  const further = live?.columns.filter(({ name }) => !names.has(name)) ?? [];
+  const all = [...columns];
+  for (const [i, column] of further.entries()) {
+    all.splice(live?.places?.[i] ?? all.length, 0, column);
+  }
+  return all;
 }
 
 export function liveNames({ live }: Pick<Schema, "live">): Set<string> {

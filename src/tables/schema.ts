@@ -49,6 +49,8 @@ export interface LiveColumns {
   /** For each placeholder, the position of its column in the table's key. Each occurs once. */
   readonly parts: readonly number[];
   readonly columns: readonly TableColumn[];
+  /** The ascending places in a reply of those that the file lacks. By default they come last. */
+  readonly places?: readonly number[];
 }
 
 export interface Schema {
@@ -56,6 +58,8 @@ export interface Schema {
   /** Those of the file. */
   readonly columns: readonly TableColumn[];
   readonly live?: LiveColumns;
+  /** Whether the version's source was a folder with a `_SUCCESS`. */
+  readonly hasSuccess?: true;
 }
 
 /** The value of a schema's key, for a version whose pages are strings. */
@@ -90,7 +94,7 @@ export function hasSameType(a: TableColumn, b: TableColumn): boolean {
 
 function hasValidLiveColumns({ keys, columns, live }: Schema): boolean {
   if (live === undefined) return true;
-  const { literals, parts } = live;
+  const { literals, parts, places = [] } = live;
   const stored = new Map(columns.map((column) => [column.name, column]));
   const isLiveColumn = (column: TableColumn): boolean =>
     isColumn(column) && isLiveType(column.type, column.length) &&
@@ -98,7 +102,7 @@ function hasValidLiveColumns({ keys, columns, live }: Schema): boolean {
   return parts.length === keys.length && keys.every((_, i) => parts.includes(i)) &&
     literals.length === parts.length + 1 && literals.every((text) => typeof text === "string") &&
     literals.join("").length <= LITERAL_LENGTH_MAX && live.columns.length <= COLUMNS_MAX &&
-    live.columns.every(isLiveColumn);
+    live.columns.every(isLiveColumn) && places.every((place) => isCount(place));
 }
 
 function isColumn({ name, type, nullCount, length }: TableColumn): boolean {

@@ -23,8 +23,9 @@ const BUNDLE_MS_MAX = 600_000;
  * containers that share a checkout cannot see each other's processes.
  */
 const ABANDONED_AFTER_MS = BUNDLE_MS_MAX;
+const AWS_SDK = "aws_exports";
 const TEMPORARY_SUFFIX = ".tmp";
-const OUTPUT_FLAGS: readonly string[] = ["--code-splitting", "--sourcemap=external"];
+const OUTPUT_FLAGS: readonly string[] = ["--platform=deno", "--sourcemap=external"];
 
 /**
  * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
@@ -72,7 +73,7 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
   const signal = AbortSignal.timeout(msMax);
   const run = async (...args: string[]): Promise<void> => {
     const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["bundle", "--quiet", "--frozen", "--platform=deno", ...OUTPUT_FLAGS, ...args],
+      args: ["bundle", "--quiet", "--frozen", ...OUTPUT_FLAGS, ...args],
       cwd: root,
       env: { NO_COLOR: "1" },
       stdin: "null",
@@ -86,6 +87,7 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
   await run(
     // Inlines the constants of other modules: 5 to 12 % less CPU for most commands.
     "--minify",
+    "--code-splitting",
     `--outdir=${output}`,
     "src/main.ts",
     // The bundler does not follow `new Worker()`.
@@ -93,7 +95,7 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
   );
   // A run of its own keeps the adapter out of the chunks that Deno loads.
   const adapter = `${output}/${ADAPTER_FOLDER}`;
-  await run(`--outdir=${adapter}`, "src/runtime/node/preload.ts");
+  await run("--code-splitting", `--outdir=${adapter}`, "src/runtime/node/preload.ts");
   // Imported here, so that a start with an existing bundle does not load the parser.
   const { rewriteBundle, ADAPTER_REWRITES, SERVER_REWRITES } = await import("./bundle_rewrites.ts");
   rewriteBundle(
@@ -101,6 +103,9 @@ async function bundle(root: string, output: string, msMax: number): Promise<void
     SERVER_REWRITES,
   );
   rewriteBundle(modulesAmong(filesIn(root, adapter)).map((path) => root + path), ADAPTER_REWRITES);
+  // Split into chunks, the SDK could not import its CommonJS modules, which roles and SSO need.
+  await run("--minify", `--outdir=${output}`, `src/cli/sources/${AWS_SDK}.ts`);
+  rewriteBundle([`${root}${output}/${AWS_SDK}.js`], []);
 }
 
 /** Returns the files of a bundle, except those of the adapter for Node.js. */

@@ -46,6 +46,7 @@ export const TEST_PROGRAMS: Readonly<Record<string, Packages>> = {
   "redis-server 8.8": { conda: "redis-server=8.8" },
   "valkey-server 9.1": { conda: "valkey-server=9.1" },
   "python3 module redis.cache": { pip: "redis" },
+  "weed": { conda: "seaweedfs" },
   "stdbuf": { apt: "coreutils", brew: "coreutils" },
   "systemd-analyze": { apt: "systemd" },
 };

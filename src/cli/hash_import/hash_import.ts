@@ -2,6 +2,9 @@
 import { counted } from "../../config/counted.ts";
 import { isBug } from "../../process/thread_failure.ts";
 import { endpointOf } from "../client/client_options.ts";
+import { isAllowed } from "../rows/allowed_checks.ts";
+import { missingPartsOf } from "../sources/listed_parts.ts";
+import { openTree } from "../sources/source_tree.ts";
 import { onStopSignal } from "../stop_signal.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
@@ -30,7 +33,10 @@ export async function importHashes(
   output: ToolOutput,
 ): Promise<void> {
   using line = new ProgressLine(output.progress);
-  const table = new ParquetDataset(path, (message) => output.warn(message), options.key?.columns);
+  const tree = await openTree(path, line);
+  using _tree = tree;
+  const table = new ParquetDataset(path, output.warn, options.key?.columns, tree);
+  if (!options.verify && !isAllowed(options, "parts")) refuseMissingParts(table);
   const source = new RowSource(table, options, line);
   using target = await TableTarget.find(endpointOf(options), options.db ?? 0);
   const { headline, notes, differenceCount } =
@@ -42,11 +48,18 @@ export async function importHashes(
   if (differenceCount > 0) throw new Error(`found ${counted(differenceCount, "difference")}`);
 }
 
+function refuseMissingParts({ path, tree, folder }: ParquetDataset): void {
+  const missing = missingPartsOf(tree, folder.lists);
+  if (missing === null) return;
+  throw new Error(`${path} is suspicious: ${missing}. If that is intended, pass --allow parts`);
+}
+
 async function load(
   source: RowSource,
   target: TableTarget,
-  { replace, ttl, prune, force = false }: TableOptions,
+  options: TableOptions,
 ): Promise<Outcome> {
+  const { replace, ttl, prune } = options;
   const interruption = new AbortController();
   using _signals = onStopSignal(() => interruption.abort(new Error("the import was interrupted")));
   const lock = prune ? await LoadLock.take(target, source.template) : null;
@@ -57,7 +70,7 @@ async function load(
   };
   const checkRows = await watchRows(target);
   const stale = prune ? await StaleRows.find(source, target) : null;
-  if (!force) stale?.check();
+  stale?.check(options);
   const words = [...replace ? ["REPLACE"] : [], ...ttl === undefined ? [] : ["EX", String(ttl)]];
   const writer = new RowWriter(target, source.fields, words);
   const notes: string[] = [];

@@ -6,6 +6,7 @@
 // colon. With both signs, it stays even under `--force`.
 import { counted } from "../../config/counted.ts";
 import { Cells } from "../parquet/cells.ts";
+import { type CheckOptions, isAllowed } from "../rows/allowed_checks.ts";
 import type { NodeLink } from "../rows/node_link.ts";
 import { RowBatch } from "../rows/row_batch.ts";
 import type { RowSource } from "./row_source.ts";
@@ -16,7 +17,7 @@ import { ValueSet } from "../rows/value_set.ts";
 const SCAN_COUNT = "2000";
 /** The keys of one HROWS, which is few because their values may be long. */
 const READ_ROWS_MAX = 256;
-/** The share of the rows that may be pruned without `--force`. */
+/** The share of the rows that may be pruned without `--allow rows`. */
 const STALE_SHARE_MAX = 0.1;
 const COLON = 58;
 const decoder = new TextDecoder();
@@ -61,24 +62,24 @@ export class StaleRows {
     }
   }
 
-  /** Throws if the load needs `--force`. */
-  check(): void {
-    if (this.#doubtedCount > 0) {
+  /** Throws if the load needs `--allow`. */
+  check(options: CheckOptions): void {
+    if (this.#doubtedCount > 0 && !isAllowed(options, "hashes")) {
       throw new Error(
         `--prune would delete ${counted(this.#doubtedCount, "key")}, such as ` +
           `${
             JSON.stringify(this.#firstDoubted)
           }, that may be no row of the table, so nothing was written: ` +
-          "give other hashes another prefix, or pass --force, which deletes all of them except " +
+          "give other hashes another prefix, or pass --allow hashes, which deletes all of them except " +
           "those that lie under a row's key and have a field that the table lacks",
       );
     }
     const total = this.count + this.#currentCount;
-    if (this.count <= STALE_SHARE_MAX * total) return;
+    if (this.count <= STALE_SHARE_MAX * total || isAllowed(options, "rows")) return;
     throw new Error(
       `--prune would delete ${this.count} of ${total} rows, such as ` +
         `${JSON.stringify(this.keyTexts().next().value)}, so nothing was written: ` +
-        "check the table and --key, or pass --force",
+        "check the table and --key, or pass --allow rows",
     );
   }
 

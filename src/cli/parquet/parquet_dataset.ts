@@ -1,4 +1,5 @@
 // A table in one or many Parquet files, which is read in slices of rows.
+import { type FileTree, LOCAL_FILES } from "../sources/file_tree.ts";
 import { reading } from "../tool_failure.ts";
 import { Cells } from "./cells.ts";
 import {
@@ -11,7 +12,7 @@ import {
 import { fullNameOf, haveCommonType, widened } from "./common_type.ts";
 import { type ParquetContents, readParquetFooter } from "./format/parquet_file.ts";
 import { partitionColumns } from "./partition_columns.ts";
-import { findTableParts, type TablePart } from "./table_folder.ts";
+import { findTableParts, type TableFolder, type TablePart } from "./table_folder.ts";
 
 /** A slice grows by this many rows until it is full. */
 const STEP_ROWS = 128;
@@ -52,6 +53,7 @@ export class ParquetDataset {
   readonly rowCount: number;
   /** The columns whose lists were rounded to float32, as far as they have been read. */
   readonly roundedColumns: Set<string> = new Set();
+  readonly folder: TableFolder;
   readonly #files: readonly TableFile[];
   /** Each column's types. Files may differ, as when pandas turns integers with nulls into floats. */
   readonly #types: ReadonlyMap<string, readonly TypeUse[]>;
@@ -61,8 +63,10 @@ export class ParquetDataset {
     readonly path: string,
     warn: (message: string) => void,
     keyColumns: readonly string[] = [],
+    readonly tree: FileTree = LOCAL_FILES,
   ) {
-    this.#files = openFiles(reading(path, () => findTableParts(path, warn)), keyColumns);
+    this.folder = reading(path, () => findTableParts(tree, path, warn));
+    this.#files = openFiles(tree, this.folder.parts, keyColumns);
     this.rowCount = this.#files.reduce((sum, file) => sum + file.rowCount, 0);
     // pandas guesses the types of an empty part.
     this.#types = typesIn(this.#files.filter((file) => file.rowCount > 0 || this.rowCount === 0));
@@ -124,7 +128,7 @@ export class ParquetDataset {
   /** Yields the files in order, each of which is open until the next. */
   *files(): Generator<OpenFile> {
     for (const file of this.#files) {
-      using handle = reading(file.path, () => Deno.openSync(file.path, { read: true }));
+      using handle = reading(file.path, () => this.tree.open(file.path) as Deno.FsFile);
       const read = <Result>(work: () => Result): Result =>
         reading(file.path, () => {
           if (versionOf(handle) !== file.version) {
@@ -175,8 +179,15 @@ export class ParquetDataset {
   }
 }
 
-function openFiles(parts: readonly TablePart[], keyColumns: readonly string[]): TableFile[] {
-  const footers = parts.map((part) => ({ ...part, ...reading(part.path, () => readFooter(part)) }));
+function openFiles(
+  tree: FileTree,
+  parts: readonly TablePart[],
+  keyColumns: readonly string[],
+): TableFile[] {
+  const footers = parts.map((part) => ({
+    ...part,
+    ...reading(part.path, () => readFooter(tree, part)),
+  }));
   const partitions = partitionColumns(footers, keyColumns);
   let endRow = 0;
   return footers.map(({ path, version, rowCount, columns: stored }, i) => {
@@ -188,8 +199,8 @@ function openFiles(parts: readonly TablePart[], keyColumns: readonly string[]): 
   });
 }
 
-function readFooter({ path }: TablePart): ParquetContents & { version: string } {
-  using file = Deno.openSync(path, { read: true });
+function readFooter(tree: FileTree, { path }: TablePart): ParquetContents & { version: string } {
+  using file = tree.open(path) as Deno.FsFile;
   return { version: versionOf(file), ...readParquetFooter(file) };
 }
 

@@ -1,8 +1,14 @@
 // Finds the Parquet files of a table, in a folder as Spark, pandas, Polars and DuckDB write it.
-import { statSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
-import { latin1 } from "../../bytes/latin1.ts";
+import { basename } from "node:path";
+import { type FileTree, isA, LOCAL_FILES, startOf } from "../sources/file_tree.ts";
 import {
+  otherFormatOf,
+  pipeError,
+  refuseOtherFormat,
+  URL_SCHEME,
+} from "../sources/other_formats.ts";
+import {
+  enclosingFolders,
   refuseTableFormat,
   refuseUnfinished,
   STAGING_NAME,
@@ -21,6 +27,23 @@ export interface TablePart {
   readonly partition: Partition;
 }
 
+export interface TableFolder {
+  readonly parts: TablePart[];
+  /** The files in which a writer may have listed its parts. */
+  readonly lists: string[];
+  /** Whether the folder has a `_SUCCESS`, or null for a single file. */
+  readonly hasSuccess: boolean | null;
+}
+
+/** A search through a folder, and the files that it has found. */
+interface Search extends Pick<TableFolder, "parts" | "lists"> {
+  readonly tree: FileTree;
+  readonly warn: (message: string) => void;
+  /** The files that are not Parquet. */
+  readonly others: string[];
+}
+
+const LIST_NAME = /^_(?:SUCCESS|metadata|committed_.*)$/;
 const PARTITION_FOLDER = /^([^=]+)=(.*)$/s;
 const PARQUET_NAME = /\.(?:parquet|parq|pq)$/i;
 /** Spark and pyarrow leave these out, while DuckDB and Polars read them. */
@@ -30,68 +53,92 @@ const MARKER_NAME = /^_(?:common_)?metadata$|^\._|_\$folder\$$/;
 /** This ends a circle of symbolic links. */
 const DEPTH_MAX = 32;
 
-/** Returns whether `path` is a Parquet file, or a folder with such a file or with partitions. */
-export function holdsParquet(path: string): boolean {
-  if (!Deno.statSync(path).isDirectory) return isParquetFile(path);
-  return tableFormatOf(path) !== null ||
-    namesIn(path).some((name) =>
+/**
+ * Returns whether `source` is meant as a table: a URL, a file of rows, or a folder with Parquet files or
+ * with partitions.
+ */
+export function isTableSource(source: string): boolean {
+  if (URL_SCHEME.test(source)) return true;
+  const tree = LOCAL_FILES;
+  const kind = tree.kindOf(source);
+  if (kind === "other") return false;
+  if (kind === "file") {
+    return isParquetFile(tree, source) || otherFormatOf(tree, source) !== undefined;
+  }
+  return tableFormatOf(tree, source) !== null ||
+    tree.namesIn(source).some((name) =>
       PARTITION_FOLDER.test(name) || name === SNOWFLAKE_NULL || STAGING_NAME.test(name) ||
-      isParquetFile(join(path, name))
+      isParquetFile(tree, tree.pathIn(source, name))
     );
 }
 
 /**
- * Returns the file at `path`, or the files below it in the order of their names. `warn` gets a
+ * Finds the file at `path`, or the files below it in the order of their names. `warn` gets a
  * message about each file or folder that is left out. Throws if the folder's files may not be
  * exactly its table's rows.
  */
-export function findTableParts(path: string, warn: (message: string) => void): TablePart[] {
-  const { isDirectory, isFile } = Deno.statSync(path);
-  if (isFile) return [{ path, partition: new Map() }];
-  if (!isDirectory) throw new Error("it is not a regular file, and Parquet is read from its end");
-  for (let inner = resolve(path); /=|^data$/.test(basename(inner)); inner = dirname(inner)) {
-    refuseTableFormat(dirname(inner));
+export function findTableParts(
+  tree: FileTree,
+  path: string,
+  warn: (message: string) => void,
+): TableFolder {
+  const kind = tree.kindOf(path);
+  if (kind === "other") throw pipeError();
+  if (kind === "file") {
+    refuseOtherFormat(tree, path, "it");
+    return { parts: [{ path, partition: new Map() }], lists: [], hasSuccess: null };
   }
-  const parts = [...partsIn(path, new Map(), 0, warn)];
-  if (parts.length === 0) throw new Error("it has no Parquet files");
-  return parts;
+  for (const outer of enclosingFolders(tree, path)) refuseTableFormat(tree, outer);
+  const { parts, lists, others } = searchFrom(tree, path, 0, warn);
+  if (parts.length > 0) {
+    return { parts, lists, hasSuccess: tree.has(tree.pathIn(path, "_SUCCESS")) };
+  }
+  for (const other of others) refuseOtherFormat(tree, other, other);
+  throw new Error("it has no Parquet files");
 }
 
-function* partsIn(
-  folder: string,
-  partition: Partition,
-  depth: number,
-  warn: (message: string) => void,
-): Generator<TablePart> {
+function searchFrom(tree: FileTree, folder: string, depth: number, warn: Search["warn"]): Search {
+  const search: Search = { tree, warn, parts: [], lists: [], others: [] };
+  searchIn(search, folder, new Map(), depth);
+  return search;
+}
+
+function searchIn(search: Search, folder: string, partition: Partition, depth: number): void {
+  const { tree, warn } = search;
   if (depth > DEPTH_MAX) throw new Error(`${folder} is nested too deeply`);
-  refuseTableFormat(folder);
-  const allNames = namesIn(folder);
+  refuseTableFormat(tree, folder);
+  const allNames = tree.namesIn(folder).sort(compareNames);
   // Tools that copy a table make each folder before its files.
   if (allNames.length === 0 && PARTITION_FOLDER.test(basename(folder))) {
     throw new Error(`the partition ${folder} is empty: finish the copy, or remove the folder`);
   }
+  const lists = allNames.filter((name) => LIST_NAME.test(name)).map((it) =>
+    tree.pathIn(folder, it)
+  );
+  for (const path of lists) if (isA(tree, "file", path)) search.lists.push(path);
   const names = allNames.filter((name) => !MARKER_NAME.test(name));
-  refuseUnfinished(folder, names, mayBeParquet);
+  refuseUnfinished(tree, folder, names, (path) => mayBeParquet(tree, path));
   for (const name of names) {
-    const path = join(folder, name);
+    const path = tree.pathIn(folder, name);
     const [, column, value] = PARTITION_FOLDER.exec(name) ?? [];
     const isHidden = HIDDEN_NAME.test(name);
     // An editor's lock is a hidden link to nothing.
-    const entry = statSync(path, { throwIfNoEntry: !isHidden });
-    if (entry === undefined) continue;
-    if (!entry.isDirectory()) {
-      const isPart = isParquetFile(path);
-      if (isPart && isHidden) throw hiddenPartError(path);
-      if (isPart) yield { path, partition };
-      else if (!isHidden) warn(`${path} is not Parquet, and is left out`);
+    if (isHidden && !tree.has(path)) continue;
+    const kind = tree.kindOf(path);
+    if (isParquetFile(tree, path)) {
+      if (isHidden) throw hiddenPartError(path);
+      search.parts.push({ path, partition });
+    } else if (kind !== "folder") {
+      if (!isHidden) warn(`${path} is not Parquet, and is left out`);
+      if (!isHidden && kind === "file") search.others.push(path);
     } else if (name.startsWith(".")) {
       warn(`${path} is hidden, and is left out`);
     } else if (isHidden && column === undefined && name !== SNOWFLAKE_NULL) {
-      const [part] = partsIn(path, partition, depth + 1, () => {});
+      const [part] = searchFrom(tree, path, depth + 1, () => {}).parts;
       if (part !== undefined) throw hiddenPartError(part.path);
     } else {
       const inner = column === undefined ? partition : new Map(partition).set(column, value);
-      yield* partsIn(path, inner, depth + 1, warn);
+      searchIn(search, path, inner, depth + 1);
     }
   }
 }
@@ -104,27 +151,16 @@ function hiddenPartError(path: string): Error {
 }
 
 /** Hive and Trino give their files no extension. */
-function isParquetFile(path: string): boolean {
-  if (!Deno.statSync(path).isFile) return false;
-  return PARQUET_NAME.test(path) || startOf(path) === PARQUET_MAGIC;
+function isParquetFile(tree: FileTree, path: string): boolean {
+  if (tree.kindOf(path) !== "file") return false;
+  return PARQUET_NAME.test(path) || startOf(tree, path, PARQUET_MAGIC.length) === PARQUET_MAGIC;
 }
 
 /** A copy starts as an empty file, or as one of zeros. */
-function mayBeParquet(path: string): boolean {
-  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
-  return isFile && [PARQUET_MAGIC, "\0\0\0\0"].includes(startOf(path));
-}
-
-/** Returns the first four bytes of a file, padded with zeros. */
-function startOf(path: string): string {
-  using file = Deno.openSync(path, { read: true });
-  const start = new Uint8Array(PARQUET_MAGIC.length);
-  file.readSync(start);
-  return latin1(start);
-}
-
-function namesIn(folder: string): string[] {
-  return Array.from(Deno.readDirSync(folder), ({ name }) => name).sort(compareNames);
+function mayBeParquet(tree: FileTree, path: string): boolean {
+  if (!isA(tree, "file", path)) return false;
+  const start = startOf(tree, path, PARQUET_MAGIC.length);
+  return start === PARQUET_MAGIC || start.replaceAll("\0", "") === "";
 }
 
 /** Sorts `part-10` after `part-9`. */

@@ -1,4 +1,5 @@
 // The first pass over a table, which checks its keys before anything is written.
+import { isAllowed } from "./allowed_checks.ts";
 import { KEY_BYTES_BOUND } from "../../limits.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import type { Cells } from "../parquet/cells.ts";
@@ -29,7 +30,7 @@ export interface TableKeys {
 export function checkKeys(
   table: ParquetDataset,
   template: KeyTemplate,
-  { latest, force, verify }: Pick<TableOptions, "latest" | "force" | "verify">,
+  { latest, verify, ...checks }: Pick<TableOptions, "latest" | "allow" | "force" | "verify">,
   line: ProgressLine,
 ): TableKeys {
   for (const column of template.columns) checkKeyType(table, column);
@@ -56,7 +57,7 @@ export function checkKeys(
     }
     line.show(`checking the keys: ${Math.floor(100 * slice.rowInTable / table.rowCount)} %`);
   }
-  if (rows !== null && !force && !verify) {
+  if (rows !== null && !isAllowed(checks, "ties") && !verify) {
     checkTies(table, rows, (key) => new TextDecoder().decode(all.bytesOf(key)));
   }
   const keptRows = rows === null ? null : new Uint8Array(table.rowCount);
@@ -81,7 +82,7 @@ export function checkTies(
     if (first === last) continue;
     throw new Error(
       `the key ${shown(textOf(key))} has its latest value both in ` +
-        `${first} and in ${last}: remove the outdated file, or pass --force to keep the latter's row`,
+        `${first} and in ${last}: remove the outdated file, or pass --allow ties to keep the latter's row`,
     );
   }
 }

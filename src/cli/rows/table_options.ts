@@ -2,9 +2,10 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { type ClientOptions, integerParser, timeParser } from "../client/client_options.ts";
 import { EXIT_USAGE, ToolFailure } from "../tool_failure.ts";
+import { allowOption, type CheckOptions, forceOption, IMPORT_CHECKS } from "./allowed_checks.ts";
 import { KeyTemplate } from "./key_template.ts";
 
-export interface TableOptions extends ClientOptions {
+export interface TableOptions extends ClientOptions, CheckOptions {
   readonly key?: KeyTemplate;
   readonly columns?: readonly string[];
   readonly latest?: string;
@@ -14,7 +15,6 @@ export interface TableOptions extends ClientOptions {
   /** In rows per second. */
   readonly rate?: number;
   readonly prune?: true;
-  readonly force?: boolean;
   readonly verify?: true;
   readonly db?: number;
 }
@@ -52,8 +52,8 @@ export function addTableOptions(command: Command): Command {
       .argParser(timeParser("s", 1, TTL_SECONDS_MAX)).conflicts("verify"),
     rateOption(),
     new Option("--prune", "with --replace: delete the rows that the table lacks"),
-    new Option("--force", "accept what --prune doubts, and a tie of --latest between files")
-      .conflicts("verify"),
+    allowOption(IMPORT_CHECKS).conflicts("verify"),
+    forceOption().conflicts("verify"),
   ];
   for (const option of options) command.addOption(option.helpGroup(HELP_GROUP));
   return command;
@@ -70,12 +70,9 @@ export function refuseOtherFlags(command: Command, isTable: boolean): void {
       throw new ToolFailure(EXIT_USAGE, `${option.long} applies only to Parquet files`);
     }
   }
-  const { force, prune, latest, key, verify, replace } = command.opts<TableOptions>();
+  const { prune, key, verify, replace } = command.opts<TableOptions>();
   if (verify && replace && !isTable) {
     throw new ToolFailure(EXIT_USAGE, "--verify takes --replace only for Parquet files");
-  }
-  if (force && !prune && latest === undefined) {
-    throw new ToolFailure(EXIT_USAGE, "--force applies only to --prune and --latest");
   }
   if (prune && !replace) {
     throw new ToolFailure(

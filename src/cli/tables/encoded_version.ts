@@ -7,6 +7,7 @@ import type { Schema } from "../../tables/schema.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { findLatestRows, type KeptRows } from "./kept_rows.ts";
+import type { KeySample } from "./key_sample.ts";
 import { checkLiveTypes } from "./live_declaration.ts";
 import { buildPages, type BuiltPage } from "./page_builder.ts";
 import { type PagePlan, PagePlanner } from "./page_planner.ts";
@@ -21,6 +22,8 @@ const TURN_MS = 100;
 export interface ReadOptions {
   readonly latest?: string;
   readonly allowsTies: boolean;
+  /** It learns which of its keys the file has. */
+  readonly sample?: KeySample | null;
   readonly signal?: AbortSignal;
   readonly onProgress?: () => void;
   /** See `PagePlanner`. */
@@ -50,7 +53,13 @@ export class EncodedVersion implements Disposable {
 
   get schema(): Schema {
     const { keys, live } = this.typed;
-    return { keys, columns: this.#encoder.columns, ...live && { live } };
+    const { hasSuccess } = this.table.folder;
+    return {
+      keys,
+      columns: this.#encoder.columns,
+      ...live && { live },
+      ...hasSuccess && { hasSuccess },
+    };
   }
 
   get layout(): RowLayout {
@@ -96,7 +105,7 @@ export class EncodedVersion implements Disposable {
   }
 
   /** Yields the progress of each pass, from 0 to 1. */
-  *#steps({ latest, allowsTies, pageOverheadBytes }: ReadOptions): Generator<number> {
+  *#steps({ latest, allowsTies, sample, pageOverheadBytes }: ReadOptions): Generator<number> {
     const { table, typed } = this;
     if (latest !== undefined) {
       const key = typed.keys.map(({ name }) => name);
@@ -112,7 +121,7 @@ export class EncodedVersion implements Disposable {
     const planner = new PagePlanner(this.#shuffle, pageOverheadBytes);
     this.isChecking = true;
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      rows.checkKeys(partition);
+      rows.checkKeys(partition, sample?.keysIn(partition));
       planner.add(rows);
       yield 1;
     }

@@ -4,6 +4,7 @@ import type { PageDirectory } from "../../tables/page_directory.ts";
 import type { RowLayout } from "../../tables/row_layout.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import { REPEATED, shown } from "../rows/key_check.ts";
+import type { SampledKey } from "./key_sample.ts";
 import type { Shuffle } from "./shuffle.ts";
 
 export interface SortedRows {
@@ -24,8 +25,11 @@ export class Partition {
 
   constructor(readonly shuffle: Shuffle, readonly layout: RowLayout) {}
 
-  /** Throws if two rows have one key. It stops at the first, because a wrong key may fill a partition. */
-  checkKeys(partition: number): void {
+  /**
+   * Throws if two rows have one key. It stops at the first, because a wrong key may fill a partition.
+   * It also marks those of the `sampled` keys that a row has.
+   */
+  checkKeys(partition: number, sampled: readonly SampledKey[] = []): void {
     // Each slot has one more than a row's number.
     const slots = new Int32Array(
       2 ** Math.ceil(Math.log2(2 * this.shuffle.rowCountOf(partition) + 1)),
@@ -35,6 +39,7 @@ export class Partition {
       this.#insertKeys(slots, row);
       row = this.count;
     }
+    for (const key of sampled) key.isFound = this.#hasKey(slots, key);
   }
 
   /** Returns the rows in the order of their places, and otherwise of the file. */
@@ -72,6 +77,15 @@ export class Partition {
       }
       slots[at] = row + 1;
     }
+  }
+
+  #hasKey(slots: Int32Array, { words, hash }: SampledKey): boolean {
+    const mask = slots.length - 1;
+    for (let at = hash & mask; slots[at] !== 0; at = at + 1 & mask) {
+      const start = this.starts[slots[at] - 1] + this.layout.headWords;
+      if (words.every((word, i) => word === this.words.i32[start + i])) return true;
+    }
+    return false;
   }
 
   *#load(partition: number): Generator<null> {

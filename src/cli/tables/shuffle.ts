@@ -14,6 +14,10 @@ const NO_WORDS: WordBuffer = WordBuffer.of(0);
 /** A full chunk's bytes, or their place in the file. */
 type Chunk = Uint8Array | { readonly start: number; readonly length: number };
 
+export function partitionOf(hash: number): number {
+  return hash >>> 32 - PARTITION_BITS;
+}
+
 /** The rows of a partition, each after its hash, in the order of their arrival. */
 export class Bucket {
   words: WordBuffer = NO_WORDS;
@@ -38,7 +42,7 @@ export class Shuffle implements Disposable {
 
   /** Returns the bucket whose `words` take a row at `start`. */
   add(hash: number, rowWords: number): Bucket {
-    const bucket = this.#buckets[hash >>> 32 - PARTITION_BITS];
+    const bucket = this.#buckets[partitionOf(hash)];
     const bytes = 4 * (1 + rowWords);
     if (4 * bucket.end + bytes + SLACK_BYTES > bucket.words.u8.length) {
       this.#startChunk(bucket, bytes);

@@ -13,13 +13,14 @@ import {
   rateOption,
   TTL_SECONDS_MAX,
 } from "../rows/table_options.ts";
+import { allowOption, forceOption, TABLE_CHECKS } from "../rows/allowed_checks.ts";
 import { liveColumnsOption, liveOption } from "./live_options.ts";
 import type { ServerOptions } from "./table_client.ts";
 import type { LoadOptions } from "./table_load.ts";
 import type * as Operations from "./table_operations.ts";
 import type { VerifyOptions } from "./table_verify.ts";
 
-const SOURCE_HELP = "a Parquet file or folder";
+const SOURCE_HELP = "a Parquet file or folder, s3://bucket/key or s3://bucket/prefix/";
 const parseVersion = integerParser(1, Number.MAX_SAFE_INTEGER);
 
 type VersionOptions = ServerOptions & { readonly version?: number };
@@ -94,7 +95,8 @@ function addLoad(command: Command, output: ToolOutput): void {
       integerParser(1, KEEP_MAX),
     )
     .addOption(new Option("--no-switch", "only stage the version, for mayfly table switch"))
-    .option("--force", "accept a suspicious version, and a tie of --latest between files")
+    .addOption(allowOption(TABLE_CHECKS))
+    .addOption(forceOption())
     .addOption(rateOption())
     .action(async (name: string, path: string, options: LoadOptions) => {
       if (options.keep === 1 && !options.switch) {

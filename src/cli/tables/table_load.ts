@@ -3,32 +3,34 @@ import { setImmediate } from "node:timers/promises";
 import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
 import { isBug } from "../../process/thread_failure.ts";
-import { readDescription } from "../../tables/file_reading.ts";
 import { templateText } from "../../tables/live_columns.ts";
-import { hasFiles, type Manifest, servedVersion, type Version } from "../../tables/manifest.ts";
+import { hasFiles, type Manifest, type Version } from "../../tables/manifest.ts";
 import type { Schema, TableColumn } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
 import { randomId } from "../../tables/table_keys.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
+import { type CheckOptions, isAllowed } from "../rows/allowed_checks.ts";
 import { missingKeyError } from "../rows/column_choice.ts";
 import { columnLines, latestLines } from "../rows/summary_lines.ts";
 import { RowRate } from "../rows/row_rate.ts";
 import { ParquetDataset } from "../parquet/parquet_dataset.ts";
+import { openTree } from "../sources/source_tree.ts";
+import { inServedOrder } from "./column_order.ts";
 import { EncodedVersion } from "./encoded_version.ts";
 import { uploadFile } from "./file_upload.ts";
 import { withLiveColumns } from "./live_declaration.ts";
 import type { LiveOptions } from "./live_options.ts";
 import { LoadClaim } from "./load_claim.ts";
+import { findServed, type ServedVersion } from "./served_version.ts";
 import { stringOverheadBytes, uploadStrings } from "./string_upload.ts";
-import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { type ServerOptions, TableClient } from "./table_client.ts";
 import { typedColumns } from "./typed_columns.ts";
-import { doubtsAbout, textOf, type VersionFacts } from "./version_doubts.ts";
+import { doubtsAbout, textOf } from "./version_doubts.ts";
 
 const SHOWN_DOUBTS_MAX = 10;
 const STRING_VERSIONS_MAX = 2;
 
-export interface LoadOptions extends ServerOptions, LiveOptions {
+export interface LoadOptions extends ServerOptions, LiveOptions, CheckOptions {
   readonly key?: readonly string[];
   readonly columns?: readonly string[];
   readonly latest?: string;
@@ -38,10 +40,7 @@ export interface LoadOptions extends ServerOptions, LiveOptions {
   readonly version?: number;
   readonly keep?: number;
   readonly switch: boolean;
-  readonly force?: true;
 }
-
-type Served = Version & VersionFacts;
 
 export async function loadTable(
   name: string,
@@ -50,7 +49,8 @@ export async function loadTable(
   output: ToolOutput,
 ): Promise<void> {
   using line = new ProgressLine(output.progress);
-  const table = new ParquetDataset(path, output.warn, options.key);
+  using tree = await openTree(path, line);
+  const table = new ParquetDataset(path, output.warn, options.key, tree);
   if (options.key === undefined) throw missingKeyError(table, (column) => column);
   const typed = withLiveColumns(typedColumns(table, options.key, options.columns), options);
   using client = await TableClient.connect(options);
@@ -58,11 +58,14 @@ export async function loadTable(
   await claim.take();
   const manifest = await client.manifest(name);
   const inFile = hasFiles(manifest);
-  using version = new EncodedVersion(table, typed, claim.id, line);
+  const served = await findServed(client, name, claim.id);
+  const ordered = served === null ? typed : inServedOrder(typed, table, options, served.schema);
+  using version = new EncodedVersion(table, ordered, claim.id, line);
   claim.progress = () => version.progress;
-  await check(version, claim, manifest, options);
-  const served = await findServed(client, name);
-  if (served !== null && !options.force) refuseDoubts(version, claim, served);
+  await check(version, claim, manifest, served, options);
+  refuseDoubts(version, claim, served, options);
+  // The server may need the space of a download.
+  tree[Symbol.dispose]();
   claim.sparesReaders = served !== null;
   const warn = (text: string): void => {
     line.clear();
@@ -90,6 +93,7 @@ async function check(
   version: EncodedVersion,
   claim: LoadClaim,
   manifest: Manifest,
+  served: ServedVersion | null,
   options: LoadOptions,
 ): Promise<void> {
   try {
@@ -102,7 +106,8 @@ async function check(
     await version.read({
       ...options,
       ...!hasFiles(manifest) && { pageOverheadBytes: stringOverheadBytes(claim) },
-      allowsTies: options.force ?? false,
+      allowsTies: isAllowed(options, "ties"),
+      sample: served?.sample ?? null,
       signal: claim.signal,
       onProgress: () => claim.noteProgress(version.isChecking ? "checking" : "reading"),
     });
@@ -113,32 +118,23 @@ async function check(
   }
 }
 
-/** Returns null also if its schema cannot be read, so that a load can replace a damaged version. */
-async function findServed(client: TableClient, name: string): Promise<Served | null> {
-  const manifest = await client.manifest(name);
-  const version = servedVersion(manifest);
-  if (version === undefined) return null;
-  try {
-    const schema = hasFiles(manifest)
-      ? (await completed(readDescription(client.fileOf(name, version)))).schema
-      : await client.schema(name, version);
-    return schema && { ...version, schema };
-  } catch (error) {
-    TableError.from(error);
-    const isReplaced = servedVersion(await client.manifest(name))?.id !== version.id;
-    return isReplaced ? findServed(client, name) : null;
-  }
-}
-
-function refuseDoubts(version: EncodedVersion, claim: LoadClaim, served: Served): void {
-  const doubts = doubtsAbout({ schema: version.schema, rowCount: version.rowCount }, served);
+function refuseDoubts(
+  version: EncodedVersion,
+  claim: LoadClaim,
+  served: ServedVersion | null,
+  options: CheckOptions,
+): void {
+  const doubts = doubtsAbout(version, served).filter(({ check }) => !isAllowed(options, check));
   if (doubts.length === 0) return;
-  const moreCount = doubts.splice(SHOWN_DOUBTS_MAX).length;
-  if (moreCount > 0) doubts.push(`and ${moreCount} more`);
-  claim.refusal = `it is suspicious: ${doubts.join("; ")}`;
+  const shown = doubts.slice(0, SHOWN_DOUBTS_MAX);
+  const more = doubts.length > shown.length ? `; and ${doubts.length - shown.length} more` : "";
+  claim.refusal = `it is suspicious: ${shown.map(({ text }) => text).join("; ")}${more}`;
+  const texts = shown.map(({ text, example = "" }) => text + example);
+  const beside = served === null ? "" : ` beside version ${served.number}, which stays served`;
+  const checks = [...new Set(doubts.map(({ check }) => check))];
   throw new Error(
-    `${version.table.path} is suspicious beside version ${served.number}, which stays served: ` +
-      `${doubts.join("; ")}. If that is intended, pass --force`,
+    `${version.table.path} is suspicious${beside}: ${texts.join("; ")}${more}. ` +
+      `If that is intended, pass --allow ${checks.join(",")}`,
   );
 }
 
@@ -166,7 +162,7 @@ async function commit(
 }
 
 /** Each line also has the served version's facts, where those differ. */
-function describe(version: EncodedVersion, bytes: number, served: Served | null): string[] {
+function describe(version: EncodedVersion, bytes: number, served: ServedVersion | null): string[] {
   const { table, schema, kept, rowCount } = version;
   const compared = (text: string, old: string | undefined): string =>
     served === null || text === old ? text : `${text} (version ${served.number}: ${old ?? "none"})`;

@@ -93,6 +93,8 @@ export function holdsAll(type: ValueType, old: ValueType): boolean {
   if (type.element !== undefined && old.element !== undefined) {
     return holdsAll(type.element, old.element);
   }
+  // Snowflake gives a decimal the precision that its values need.
+  if (isDecimal(type) && isDecimal(old)) return type.digits! >= old.digits!;
   if (isFloat(type) && isInteger(old) && widthOf(old) === 8) return false;
   const common = commonType(type, old);
   // Another zone has the same instants, but changes the hours and days that a model derives.

@@ -1,32 +1,40 @@
 // `mayfly table verify`: builds a version's pages again from a file, and compares them.
-import { compareBytes, FlatBytes } from "../../bytes/piecewise_bytes.ts";
+import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { counted } from "../../config/counted.ts";
-import { ErasedKeys } from "../../tables/erased_keys.ts";
-import { readDescription, readIndex } from "../../tables/file_reading.ts";
 import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
 import { decodeDirectory, type Directory } from "../../tables/page_directory.ts";
 import { PageScheme } from "../../tables/page_format.ts";
 import { type Cell, isVariable, NONE, type RowLayout } from "../../tables/row_layout.ts";
 import type { Schema } from "../../tables/schema.ts";
-import { SurvivingPages } from "../../tables/surviving_pages.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { erasedKey, pagePrefix } from "../../tables/table_keys.ts";
+import { pagePrefix } from "../../tables/table_keys.ts";
 import { typeText } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
+import type { FileTree } from "../sources/file_tree.ts";
+import { openTree } from "../sources/source_tree.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
 import { SkippedKeys } from "../transfer/skipped_keys.ts";
 import { RowRate } from "../rows/row_rate.ts";
 import { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { EncodedVersion } from "./encoded_version.ts";
+import { describeHiddenRows } from "./hidden_rows.ts";
 import { completed, type ServerOptions, TableClient } from "./table_client.ts";
 import { batchesOf } from "./string_upload.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
+import { openVersionFile } from "./version_file.ts";
 
 export interface VerifyOptions extends ServerOptions {
   readonly latest?: string;
   readonly version?: number;
+}
+
+/** The file or folder that a version is compared with. */
+interface Source {
+  readonly tree: FileTree;
+  readonly path: string;
+  readonly line: ProgressLine;
 }
 
 /** A page's rows by the bytes of their keys. Each has its key for messages, and its cells and tail. */
@@ -47,10 +55,13 @@ export async function verifyTable(
   output: ToolOutput,
 ): Promise<void> {
   using client = await TableClient.connect(options);
+  using line = new ProgressLine(output.progress);
+  const tree = await openTree(path, line);
+  using _tree = tree;
   while (true) {
     const manifest = await client.manifest(name);
     try {
-      return await verifyVersion(client, name, manifest, path, options, output);
+      return await verifyVersion(client, name, manifest, { tree, path, line }, options, output);
     } catch (error) {
       TableError.from(error);
       if (hasSameVersions(manifest, await client.manifest(name))) throw error;
@@ -65,11 +76,10 @@ async function verifyVersion(
   client: TableClient,
   name: string,
   manifest: Manifest,
-  path: string,
+  { tree, path, line }: Source,
   options: VerifyOptions,
   output: ToolOutput,
 ): Promise<void> {
-  using line = new ProgressLine(output.progress);
   const stored = manifest.versions.find((it) => it.number === (options.version ?? manifest.served));
   if (stored === undefined) {
     const missing = options.version === undefined ? "served version" : `version ${options.version}`;
@@ -78,7 +88,7 @@ async function verifyVersion(
   const pages = await (hasFiles(manifest) ? openFile : openStrings)(client, name, stored);
   const { schema, seed, directory } = pages;
   const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
-  const table = new ParquetDataset(path, output.warn, key);
+  const table = new ParquetDataset(path, output.warn, key, tree);
   const typed = typedColumns(table, key, columns);
   checkTypes(typed, schema, path);
   using version = new EncodedVersion(table, typed, seed, line);
@@ -86,34 +96,27 @@ async function verifyVersion(
   const scheme = new PageScheme(seed, directory.pageCount, directory.binBits);
   const comparison = new PageComparison(version.layout, scheme);
   await pages.compare(version, comparison);
+  const hidden = schema.live && await describeHiddenRows(version, schema.live, client.target);
   line.clear();
   const { differences, unequalCount } = comparison;
   const equal = `${version.rowCount - unequalCount} of ${counted(version.rowCount, "row")} equal`;
   const headline = `${name}: ${equal} in version ${stored.number}, in ${line.seconds.toFixed(2)} s`;
-  output.print(`${[headline, ...differences.lines("different")].join("\n")}\n`);
+  const lines = [headline, ...hidden ? [`  ${hidden}`] : [], ...differences.lines("different")];
+  output.print(`${lines.join("\n")}\n`);
   if (differences.count > 0) throw new Error(`found ${counted(differences.count, "difference")}`);
 }
 
 async function openFile(client: TableClient, name: string, stored: Version): Promise<StoredPages> {
-  const log = stored.erasedCount ? await client.ask(name, ["GET", erasedKey(name)]) : null;
-  const erased = new ErasedKeys().follow(
-    log instanceof Uint8Array ? new FlatBytes(log) : null,
-    stored,
-  );
-  const file = client.fileOf(name, stored);
-  const footer = await completed(readDescription(file));
-  const index = await completed(readIndex(file, footer));
-  const directory = { ...footer, firstSlices: index.firstSlices };
+  const { directory, pages } = await openVersionFile(client, name, stored);
   async function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
-    const scan = new SurvivingPages(file, footer, index, erased);
     let doneCount = 0;
     for (const { number, bytes, rowCount } of version.pages(directory)) {
-      comparison.compare(number, bytes, await completed(scan.next()));
+      comparison.compare(number, bytes, await completed(pages.next()));
       doneCount += rowCount;
       version.reportPages(doneCount);
     }
   }
-  return { schema: footer.schema, seed: footer.seed, directory, compare };
+  return { ...pages.contents, directory, compare };
 }
 
 async function openStrings(

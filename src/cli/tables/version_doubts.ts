@@ -3,68 +3,131 @@ import { replyColumns, templateText } from "../../tables/live_columns.ts";
 import { keyKindOf } from "../../tables/row_layout.ts";
 import { hasSameType, type Schema, type TableColumn } from "../../tables/schema.ts";
 import { typeText } from "../../tables/value_type.ts";
+import type { Check } from "../rows/allowed_checks.ts";
+import { shown } from "../rows/key_check.ts";
+import { missingPartsOf } from "../sources/listed_parts.ts";
+import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
+import type { ServedVersion } from "./served_version.ts";
 import { holdsAll } from "./table_types.ts";
 
-const LOST_SHARE_MAX = 0.1;
+const LOST_ROWS_SHARE_MAX = 0.1;
+const LOST_KEYS_SHARE_MAX = 0.5;
+const NULL_SHARE_RISE_MAX = 0.5;
+/** The shares of keys and nulls may swing freely in a table with fewer served rows. */
+const SHARE_ROWS_MIN = 1000;
+/** A key with such a column may be new every night. */
+const TIME_TYPES: readonly string[] = ["date32", "date64", "timestamp"];
 
-export interface VersionFacts {
+export interface Doubt {
+  readonly check: Check;
+  /** A clause without values of rows, because the server logs it. */
+  readonly text: string;
+  /** A continuation of the clause that quotes a row. */
+  readonly example?: string;
+}
+
+interface NewVersion {
+  readonly table: ParquetDataset;
   readonly schema: Schema;
   readonly rowCount: number;
 }
 
-/** Returns a clause for each doubt. */
-export function doubtsAbout(next: VersionFacts, served: VersionFacts): string[] {
-  const doubts: string[] = [];
-  if (served.rowCount - next.rowCount > LOST_SHARE_MAX * served.rowCount) {
-    doubts.push(`it has ${next.rowCount} rows instead of ${served.rowCount}`);
+export function doubtsAbout(next: NewVersion, served: ServedVersion | null): Doubt[] {
+  const missing = missingPartsOf(next.table.tree, next.table.folder.lists);
+  const doubts: Doubt[] = missing === null ? [] : [{ check: "parts", text: missing }];
+  if (served === null) return doubts;
+  if (served.schema.hasSuccess && next.table.folder.hasSuccess === false) {
+    doubts.push({ check: "success", text: "it lacks _SUCCESS, which the served folder had" });
+  }
+  if (served.rowCount - next.rowCount > LOST_ROWS_SHARE_MAX * served.rowCount) {
+    const text = `it has ${next.rowCount} rows instead of ${served.rowCount}`;
+    doubts.push({ check: "rows", text });
   }
   doubts.push(...liveDoubts(next.schema, served.schema));
   if (next.rowCount === 0) return doubts;
-  const [key, oldKey] = [next, served].map(({ schema }) =>
-    schema.keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyKindOf(type)})`).join(", ")
+  return [
+    ...doubts,
+    ...keyDoubts(next.schema, served),
+    ...orderDoubts(next.schema, served.schema),
+    ...columnDoubts(next, served),
+  ];
+}
+
+function* keyDoubts(next: Schema, { schema, rowCount, sample }: ServedVersion): Generator<Doubt> {
+  const [key, oldKey] = [next, schema].map(({ keys }) =>
+    keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyKindOf(type)})`).join(", ")
   );
-  if (key !== oldKey) doubts.push(`its key is ${key} instead of ${oldKey}`);
-  const [order, oldOrder] = [next, served].map(({ schema }) => replyColumns(schema));
-  const moved = oldOrder.find(({ name }, i) => order[i]?.name !== name);
-  const names = new Set(order.map(({ name }) => name));
-  if (moved !== undefined && oldOrder.every(({ name }) => names.has(name))) {
-    const remedy = served.schema.columns.includes(moved) ? ", which --columns can undo" : "";
-    doubts.push(`it moves the column ${JSON.stringify(moved.name)}${remedy}`);
+  if (key !== oldKey) {
+    return yield { check: "key-columns", text: `its key is ${key} instead of ${oldKey}` };
   }
+  const hasTime = schema.keys.some(({ type }) => TIME_TYPES.includes(type.name));
+  if (sample === null || hasTime || rowCount < SHARE_ROWS_MIN) return;
+  if (sample.lostShare <= LOST_KEYS_SHARE_MAX) return;
+  yield {
+    check: "keys",
+    text: `it lacks about ${percent(sample.lostShare)} of the served keys`,
+    example: `, such as ${shown(sample.lostKeyText())}`,
+  };
+}
+
+function* orderDoubts(next: Schema, served: Schema): Generator<Doubt> {
+  const [order, oldOrder] = [next, served].map(replyColumns);
+  const names = new Set(order.map(({ name }) => name));
+  const moved = oldOrder.filter(({ name }) => names.has(name))
+    .find(({ name }, i) => order[i].name !== name);
+  if (moved === undefined) return;
+  const remedy = served.columns.includes(moved) ? ", which --columns can undo" : "";
+  yield { check: "order", text: `it moves the column ${JSON.stringify(moved.name)}${remedy}` };
+}
+
+function* columnDoubts(next: NewVersion, served: ServedVersion): Generator<Doubt> {
   const columns = new Map(next.schema.columns.map((column) => [column.name, column]));
   for (const old of served.schema.columns) {
     const column = columns.get(old.name);
     const name = JSON.stringify(old.name);
-    if (column === undefined) doubts.push(`it lacks the column ${name}`);
-    else if (old.nullCount >= served.rowCount) continue;
-    else if (column.nullCount === next.rowCount) {
-      doubts.push(`its column ${name} has only nulls`);
-    } else if (column.isBlank && !old.isBlank) {
-      doubts.push(`its column ${name} has no values but NaN and nulls`);
-    } else if (
-      !holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length
-    ) {
-      doubts.push(`its column ${name} is ${textOf(column)} instead of ${textOf(old)}`);
+    if (column === undefined) {
+      yield { check: "columns", text: `it lacks the column ${name}` };
+      continue;
+    }
+    if (old.nullCount >= served.rowCount) continue;
+    if (column.nullCount === next.rowCount) {
+      yield { check: "nulls", text: `its column ${name} has only nulls` };
+      continue;
+    }
+    const share = column.nullCount / next.rowCount;
+    const oldShare = old.nullCount / served.rowCount;
+    if (column.isBlank && !old.isBlank) {
+      yield { check: "nulls", text: `its column ${name} has no values but NaN and nulls` };
+    } else if (served.rowCount >= SHARE_ROWS_MIN && share > oldShare + NULL_SHARE_RISE_MAX) {
+      const text = `its column ${name} has ${percent(share)} nulls instead of ${percent(oldShare)}`;
+      yield { check: "nulls", text };
+    }
+    if (!holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length) {
+      const text = `its column ${name} is ${textOf(column)} instead of ${textOf(old)}`;
+      yield { check: "types", text };
     }
   }
-  return doubts;
 }
 
-function liveDoubts(next: Schema, served: Schema): string[] {
+function* liveDoubts(next: Schema, served: Schema): Generator<Doubt> {
   const columns = new Map(next.live?.columns.map((column) => [column.name, column]));
   const [template, oldTemplate] = [next, served].map(templateText);
-  const doubts = template === null || oldTemplate === null || template === oldTemplate
-    ? []
-    : [`its --live is ${template} instead of ${oldTemplate}`];
+  if (template !== null && oldTemplate !== null && template !== oldTemplate) {
+    yield { check: "live", text: `its --live is ${template} instead of ${oldTemplate}` };
+  }
   for (const old of served.live?.columns ?? []) {
     const column = columns.get(old.name);
     const name = JSON.stringify(old.name);
-    if (column === undefined) doubts.push(`its --live-columns lack ${name}`);
+    if (column === undefined) yield { check: "live", text: `its --live-columns lack ${name}` };
     else if (!hasSameType(column, old)) {
-      doubts.push(`its live column ${name} is ${textOf(column)} instead of ${textOf(old)}`);
+      const text = `its live column ${name} is ${textOf(column)} instead of ${textOf(old)}`;
+      yield { check: "live", text };
     }
   }
-  return doubts;
+}
+
+function percent(share: number): string {
+  return `${Math.round(100 * share)} %`;
 }
 
 export function textOf({ type, length }: TableColumn): string {

@@ -17,6 +17,7 @@ import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { writeFutureNode } from "../../support/servers/future_node.ts";
 import { ask } from "../../support/servers/node_group.ts";
+import { s3Environment } from "../../support/servers/s3_server.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { freePort } from "../../support/servers/server.ts";
 import { outputOf, run as runProgram } from "./program_run.ts";
@@ -112,7 +113,7 @@ Deno.test({
         using client = await connect(port);
         assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
         assert.match(String(plain(await client.command("INFO", "server"))), /^runtime:Node\.js /m);
-        await loadTable(cwd, ["env", ...node, launcher], port);
+        await loadTable(cwd, [findNode().path, launcher], port, ["-i"]);
       });
       assert.equal(status.code, 0);
     });
@@ -158,7 +159,7 @@ Deno.test({
     for (const runtime of ["deno", "node"]) {
       const words = [`MAYFLY_RUNTIME=${runtime}`, findNode().path, "node_modules/.bin/mayfly"];
       await serve(folder.path, "env", words, async (port) => {
-        await loadTable(folder.path, ["env", ...words], port);
+        await loadTable(folder.path, words, port);
         const info = String(await ask({ port }, "INFO", "server"));
         assert.match(info, new RegExp(`^runtime:${runtime}`, "im"));
       });
@@ -167,13 +168,28 @@ Deno.test({
 });
 
 /** Has the command `mayfly` load a Parquet file in `cwd` as hashes and as a table, and reads both. */
-async function loadTable(cwd: string, mayfly: readonly string[], port: number): Promise<void> {
+async function loadTable(
+  cwd: string,
+  mayfly: readonly string[],
+  port: number,
+  flags: readonly string[] = [],
+): Promise<void> {
   writeParquet({ path: cwd }, "users.parquet", { id: [7n], spend: [1.5] });
-  const [program, ...words] = mayfly;
-  await run(program, [...words, "import", "users.parquet", ...USER_KEY, "-p", `${port}`], cwd);
+  await run(
+    "env",
+    [...flags, ...mayfly, "import", "users.parquet", ...USER_KEY, "-p", `${port}`],
+    cwd,
+  );
   assert.equal(await ask({ port }, "HGET", "user:7", "spend"), "1.5");
-  const load = ["table", "load", "users", "users.parquet", "--key", "id", "-p", `${port}`];
-  await run(program, [...words, ...load], cwd);
+  const bytes = Deno.readFileSync(`${cwd}/users.parquet`);
+  await using s3 = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    () => new Response(bytes),
+  );
+  const variables = Object.entries(s3Environment(`http://127.0.0.1:${s3.addr.port}`))
+    .map(([name, value]) => `${name}=${value}`);
+  const load = ["table", "load", "users", "s3://bucket/users", "--key", "id", "-p", `${port}`];
+  await run("env", [...flags, ...variables, ...mayfly, ...load], cwd);
   assert.deepEqual(
     await ask({ port }, "TABLE.GET", "users", "IDS", "7", "8"),
     [["spend", "1.5"], null],

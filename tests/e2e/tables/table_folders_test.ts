@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { findTableParts } from "../../../src/cli/parquet/table_folder.ts";
+import { LOCAL_FILES } from "../../../src/cli/sources/file_tree.ts";
 import {
   hashesOf,
   ids,
@@ -125,7 +126,8 @@ Deno.test("findTableParts() tells parts from their copies and from the files tha
   const others = [".a.parquet.crc", "._a.parquet", "a.parquet.md5", "all.md5", "x.parquet.json"];
   for (const name of others) Deno.writeTextFileSync(`${folder.path}/${name}`, "text");
   Deno.symlinkSync("nothing", `${folder.path}/.#lock`);
-  const find = (): string[] => findTableParts(folder.path, () => {}).map(({ path }) => path);
+  const find = (): string[] =>
+    findTableParts(LOCAL_FILES, folder.path, () => {}).parts.map(({ path }) => path);
   assert.deepEqual(find().sort(), parts);
   Deno.writeTextFileSync(`${folder.path}/_committed_1`, '{"added":["a.parquet"],"removed":["z"]}');
   assert.equal(find().length, parts.length);
@@ -145,7 +147,7 @@ Deno.test("import names a file that is missing, truncated, encrypted or of anoth
   const text = (value: string): Uint8Array => new TextEncoder().encode(value);
   const cases = [
     [whole.subarray(0, -1), /has no Parquet footer/],
-    [text("id,x\n1,0.5\n"), /has no Parquet footer/],
+    [text("id,x\n1,0.5\n"), /is CSV, not Parquet/],
     [text("PAR1"), /has no Parquet footer/],
     [text("PARE....PARE"), /it is encrypted/],
     [text("PAR1....PAR1"), /its footer has a wrong length/],

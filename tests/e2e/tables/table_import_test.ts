@@ -137,7 +137,6 @@ Deno.test("import refuses flags that do not apply to its source", async () => {
     [[path, ...USER_KEY, "--verify", "--ttl-tolerance", "5"], /--ttl-tolerance does not apply/],
     [[path, ...USER_KEY, "--verify", "--prune", "--force"], /cannot be used with/],
     [[path, ...USER_KEY, "--verify", "--ttl", "5"], /cannot be used with/],
-    [[path, ...USER_KEY, "--force"], /--force applies only to --prune/],
     [[path, ...USER_KEY, "--prune"], /needs --replace, which deletes the fields that others/],
     [[path, "--key", "{id}:user", "--replace", "--prune"], /fixed prefix/],
     [[path, "--key", "{{{id}}}", "--replace", "--prune"], /fixed prefix/],
@@ -214,7 +213,7 @@ Deno.test("--latest refuses two entities with one key", async () => {
   }
 });
 
-Deno.test("--latest needs --force for a tie between files, unless a later row ends it", async () => {
+Deno.test("--latest needs a flag for a tie between files, unless a later row ends it", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   const args = [folder.path, "--key", "user:{id}:{shop}", "--latest", "at"];
@@ -222,7 +221,7 @@ Deno.test("--latest needs --force for a tie between files, unless a later row en
     writeParquet(folder, run, { id: [1n, 1n], shop: ["x", "x"], at, run: [run, run] });
   write("a", [4n, 5n]);
   write("b", [5n, 5n]);
-  assert.match(await imports(1, server, ...args), /"user:1:x" .* in .*\/a and in .*\/b: .*--force/);
+  assert.match(await imports(1, server, ...args), /"user:1:x" .* in .*\/a and in .*\/b: .*ties/);
   assert.deepEqual(await hashesOf(server), {});
   await imports(0, server, ...args, "--force");
   assert.deepEqual(await hashesOf(server), { "user:1:x": { at: "5", run: "b" } });

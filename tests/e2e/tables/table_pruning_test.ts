@@ -90,7 +90,7 @@ Deno.test("--prune doubts a string ID's hash that has another field, or lies und
     );
     assert.deepEqual(await hashesOf(server), before);
     assert.match(
-      await imports(0, server, table(1n), ...PRUNE, "--force"),
+      await imports(0, server, table(1n), ...PRUNE, "--allow", "hashes,rows"),
       stays ? /deleted 1 row [^]*kept 1 key / : /deleted 2 rows/,
     );
     assert.deepEqual([await ask(server, "DEL", key), await ask(server, "DBSIZE")], [+stays, 50]);
@@ -99,16 +99,19 @@ Deno.test("--prune doubts a string ID's hash that has another field, or lies und
   assert.match(await imports(0, server, table(1n), ...PRUNE), /deleted 1 row /);
 });
 
-Deno.test("--prune needs --force for over a tenth of the rows, and then writes nothing", async () => {
+Deno.test("--prune needs --allow rows for over a tenth of the rows, and then writes nothing", async () => {
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   await imports(0, server, numbered(folder, 0, 20_000), ...PRUNE);
   const shifted = numbered(folder, 2001, 50_000);
-  assert.match(await imports(1, server, shifted, ...PRUNE), /delete 2001 of 20000 rows.*--force/);
+  assert.match(
+    await imports(1, server, shifted, ...PRUNE),
+    /delete 2001 of 20000 rows.*--allow rows/,
+  );
   assert.equal(await ask(server, "DBSIZE"), 20_000);
   await imports(0, server, numbered(folder, 2000, 20_000), ...PRUNE);
   assert.equal(await ask(server, "DBSIZE"), 18_000);
-  await imports(0, server, numbered(folder, 0, 1), ...PRUNE, "--force");
+  await imports(0, server, numbered(folder, 0, 1), ...PRUNE, "--allow", "rows");
   assert.deepEqual(await hashesOf(server), { "user:0": { n: "0", m: "0" } });
 });
 

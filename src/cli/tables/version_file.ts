@@ -1,0 +1,35 @@
+// Opens the file of a kept version through a connection, without its erased rows.
+import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
+import { ErasedKeys } from "../../tables/erased_keys.ts";
+import { readDescription, readIndex } from "../../tables/file_reading.ts";
+import type { Version } from "../../tables/manifest.ts";
+import type { Directory } from "../../tables/page_directory.ts";
+import { PageScheme } from "../../tables/page_format.ts";
+import { SurvivingPages } from "../../tables/surviving_pages.ts";
+import { erasedKey } from "../../tables/table_keys.ts";
+import { completed, type TableClient } from "./table_client.ts";
+
+export interface VersionFile {
+  readonly directory: Directory;
+  readonly scheme: PageScheme;
+  readonly pages: SurvivingPages;
+}
+
+/** Throws a `TableError` if the file is damaged or has been replaced. */
+export async function openVersionFile(
+  client: TableClient,
+  name: string,
+  version: Version,
+): Promise<VersionFile> {
+  const log = version.erasedCount ? await client.ask(name, ["GET", erasedKey(name)]) : null;
+  const erased = new ErasedKeys()
+    .follow(log instanceof Uint8Array ? new FlatBytes(log) : null, version);
+  const file = client.fileOf(name, version);
+  const footer = await completed(readDescription(file));
+  const index = await completed(readIndex(file, footer));
+  return {
+    directory: { ...footer, firstSlices: index.firstSlices },
+    scheme: new PageScheme(footer.seed, footer.pageCount, footer.binBits),
+    pages: new SurvivingPages(file, footer, index, erased),
+  };
+}
