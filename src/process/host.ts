@@ -97,7 +97,7 @@ export function readEnvironment(): Record<string, string | undefined> {
 /** The tools share the server's permission set, and only they read AWS's keys and profiles for S3. */
 export function revokeAwsAccess(): void {
   for (const variable of ["AWS_*", "HOME"]) Deno.permissions.revokeSync({ name: "env", variable });
-  for (const kind of ["homedir", "uid"] as const) {
+  for (const kind of ["homedir", "uid", "ca"] as const) {
     Deno.permissions.revokeSync({ name: "sys", kind });
   }
 }

@@ -9,7 +9,7 @@ import { currentBundle, filesIn } from "../../../tools/build/server_bundle.ts";
 import { SOURCE_ENTRY } from "../../../tools/build/server_entry.ts";
 import { ids, USER_KEY, writeParquet } from "../../support/data/parquet_files.ts";
 import { BY_ID, nightFile, nightOf } from "../../support/data/versioned_tables.ts";
-import { needs, needsDeno, needsNodeRuntime } from "../../support/needs.ts";
+import { needs, needsAll, needsDeno, needsNodeRuntime } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
 import { S3Relay } from "../../support/servers/s3_relay.ts";
@@ -67,13 +67,13 @@ Deno.test("the bundle has the SDK in one file, which only a download loads", asy
   assert.deepEqual(namesWith(/aws_exports/), ["s3_download"]);
 });
 
-Deno.test("mayfly loads from S3", needs("weed"), async (t) => {
+Deno.test("mayfly loads from S3", needsAll(needs("weed"), needs("openssl")), async (t) => {
   useBundle();
   using folder = new DataDirectory();
   using temporary = new DataDirectory();
   await using server = await startServer();
   await using s3 = await S3Server.start();
-  using relay = await S3Relay.start(s3.endpoint);
+  using relay = await S3Relay.start(s3.endpoint, folder.path);
 
   function spawn(args: readonly string[], options: RunOptions = {}): Deno.ChildProcess {
     const [program, ...words] = options.command ?? mayflyCommand();
@@ -83,6 +83,7 @@ Deno.test("mayfly loads from S3", needs("weed"), async (t) => {
       env: {
         PATH: Deno.env.get("PATH")!,
         DENO_DIR,
+        DENO_CERT: `${folder.path}/ca.pem`,
         TMPDIR: temporary.path,
         ...s3Environment(relay.endpoint),
         ...options.env,
@@ -135,6 +136,13 @@ Deno.test("mayfly loads from S3", needs("weed"), async (t) => {
   await step("Node.js loads it too", async () => {
     await load(0, object, { command: mayflyCommand(undefined, { runtime: "node" }) });
   }, needsNodeRuntime().ignore);
+
+  await step("a request follows the bucket to its region", async () => {
+    relay.hook = ({ headers }, response) =>
+      headers.authorization!.includes("/eu-west-1/") ||
+      response.writeHead(301, { "x-amz-bucket-region": "eu-west-1" }).end();
+    await load(0, object);
+  });
 
   await step("a large object arrives in parallel ranges, also if some break off", async () => {
     const columns = { id: ids(0, 400), text: ids(0, 400).map((id) => `${id}`.padEnd(50_000)) };
@@ -239,6 +247,7 @@ Deno.test("mayfly loads from S3", needs("weed"), async (t) => {
       ["s3://absent/a/", {}, /s3:\/\/absent\/a\/ cannot be read: NoSuchBucket/],
       [`${S3}/rows.csv`, wrong, /rows\.csv\/? cannot be read: SignatureDoesNotMatch.*403/],
       [`${S3}/many/`, s3Environment(relay.endpoint, READER_KEYS), /many\/ .* AccessDenied/],
+      [object, { DENO_CERT: "" }, /parquet cannot be read: .*certificate/],
       [object, NO_KEYS, /parquet cannot be read: .*credentials.*: set AWS_ACCESS_KEY_ID/],
       [object, { AWS_ENDPOINT_URL: `http://127.0.0.1:${freePort()}` }, /parquet .*ECONNREFUSED/],
       [object, { AWS_ENDPOINT_URL: "http://a:secret@127.0.0.1:port" }, /parquet cannot be read/],

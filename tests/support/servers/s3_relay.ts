@@ -1,7 +1,9 @@
-// A relay in front of an S3 server, which records the requests, and lets a test delay or break them.
+// A relay with TLS in front of an S3 server, which records the requests, and lets a test delay or break them.
 import { once } from "node:events";
-import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
+import { type IncomingMessage, request, type ServerResponse } from "node:http";
+import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
+import { makeCertificates } from "./certificates.ts";
 
 /** It runs before a request is relayed. If it ends the response, the request is not relayed. */
 type Hook = (request: IncomingMessage, response: ServerResponse) => unknown;
@@ -11,19 +13,24 @@ export class S3Relay implements Disposable {
   hook: Hook = () => {};
   /** The number of further downloads that break off after their first bytes. */
   breakCount = 0;
-  readonly #server = createServer((incoming, response) => void this.#relay(incoming, response));
+  readonly #server: Server;
 
-  private constructor(readonly target: string) {}
+  private constructor(readonly target: string, folder: string) {
+    const [key, cert] = ["key", "cert"].map((it) => Deno.readTextFileSync(`${folder}/${it}.pem`));
+    this.#server = createServer({ key, cert }, (...exchange) => void this.#relay(...exchange));
+  }
 
-  static async start(target: string): Promise<S3Relay> {
-    const relay = new S3Relay(target);
+  /** Writes its authority's certificate to `folder/ca.pem`, which needs openssl. */
+  static async start(target: string, folder: string): Promise<S3Relay> {
+    await makeCertificates(folder);
+    const relay = new S3Relay(target, folder);
     await once(relay.#server.listen(0, "127.0.0.1"), "listening");
     return relay;
   }
 
   /** With a name in place of an address, the SDK would by default put the bucket into the host. */
   get endpoint(): string {
-    return `http://localhost:${(this.#server.address() as AddressInfo).port}`;
+    return `https://localhost:${(this.#server.address() as AddressInfo).port}`;
   }
 
   get downloads(): IncomingMessage[] {
