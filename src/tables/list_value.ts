@@ -1,11 +1,14 @@
-// A list in a row's tail.
+// A list in a row's tail, which is also the form of structs and maps.
 //
 //   count    a uint32 with the number of elements, whose highest bit is set if one of them is null
 //   nulls    only then: a bit for each element, which is set for a null
-//   ends     only for strings and bytes: a uint32 for each element, with its end in the values
+//   ends     only if their lengths vary: a uint32 for each element, with its end in the values
 //   values   the elements; a null has zeros, or no bytes if their lengths vary
+//
+// A struct is the list of its fields' values, as if their lengths varied. A map is a struct of two lists
+// of one length, with its keys and its values.
 import { TableError } from "./table_error.ts";
-import { VARIABLE } from "./value_type.ts";
+import { type Field, VARIABLE, widthOf } from "./value_type.ts";
 
 export const COUNT_BYTES = 4;
 export const END_BYTES = 4;
@@ -43,6 +46,17 @@ export class ListValue {
     if (this.startOf(count) !== end) throw damagedList();
   }
 
+  /** Like `open()`, for a struct with these fields. */
+  openStruct(view: DataView, start: number, end: number, fields: readonly Field[]): void {
+    this.open(view, start, end, VARIABLE);
+    if (this.count !== fields.length) throw damagedList();
+    for (let i = 0; i < fields.length; i++) {
+      const width = widthOf(fields[i].type);
+      if (width === VARIABLE || this.isNull(i)) continue;
+      if (width === 0 || this.startOf(i + 1) - this.startOf(i) !== width) throw damagedList();
+    }
+  }
+
   isNull(index: number): boolean {
     return this.hasNulls &&
       (this.#view.getUint8(this.#nullsStart + (index >> 3)) >> (index & 7) & 1) === 1;
@@ -53,6 +67,23 @@ export class ListValue {
     if (this.#width !== VARIABLE) return this.valuesStart + index * this.#width;
     if (index === 0) return this.valuesStart;
     return this.valuesStart + this.#view.getUint32(this.#endsStart + (index - 1) * END_BYTES, true);
+  }
+}
+
+/** A reusable reader of a map. */
+export class MapValue {
+  readonly keys: ListValue = new ListValue();
+  readonly values: ListValue = new ListValue();
+
+  /** Opens the map in `[start, end)`. Throws if it is damaged. */
+  open(view: DataView, start: number, end: number, [key, value]: readonly Field[]): void {
+    const { keys, values } = this;
+    values.open(view, start, end, VARIABLE);
+    if (values.count !== 2) throw damagedList();
+    const middle = values.startOf(1);
+    keys.open(view, values.valuesStart, middle, widthOf(key.type));
+    values.open(view, middle, end, widthOf(value.type));
+    if (keys.hasNulls || keys.count !== values.count) throw damagedList();
   }
 }
 

@@ -1,8 +1,11 @@
 // Turns a row's key into the key of the hash that has its live columns.
+import { latin1 } from "../bytes/latin1.ts";
 import { INTEGER_BYTES_MAX, writeInteger } from "../bytes/number_format.ts";
 import { KEY_BYTES_BOUND } from "../limits.ts";
-import { INTEGER_KEY_BYTES, type KeyKind, NO_TEXT } from "./row_layout.ts";
+import { INTEGER_KEY_BYTES, isTimeKey, type KeyKind, keyKindOf, NO_TEXT } from "./row_layout.ts";
 import type { LiveColumns } from "./schema.ts";
+import { TIME_TEXT_BYTES_MAX, timeLengthsIn, timeText } from "./value_text.ts";
+import type { ValueType } from "./value_type.ts";
 import type { WordViews } from "./word_buffer.ts";
 
 /** The result of `write()` for an ID that has no hash of its own. */
@@ -22,17 +25,20 @@ export class LiveKey {
   readonly #literals: readonly Uint8Array[];
   readonly #parts: readonly number[];
   readonly #kinds: readonly KeyKind[];
+  /** For each column, its type if it is a date or a timestamp. */
+  readonly #times: readonly (ValueType | null)[];
   readonly #fixedBytes: number;
   /** Where each column's value starts in the row's key, and then the end. */
   readonly #starts: Int32Array;
 
-  constructor({ literals, parts }: LiveColumns, kinds: readonly KeyKind[]) {
+  constructor({ literals, parts }: LiveColumns, types: readonly ValueType[]) {
     this.#literals = literals.map((text) => encoder.encode(text));
     this.#parts = parts;
-    this.#kinds = kinds;
+    this.#kinds = types.map(keyKindOf);
+    this.#times = types.map((type) => isTimeKey(type) ? type : null);
     this.#fixedBytes = this.#literals.reduce((sum, { length }) => sum + length, 0) +
-      parts.length * INTEGER_BYTES_MAX;
-    this.#starts = new Int32Array(kinds.length + 1);
+      parts.length * Math.max(INTEGER_BYTES_MAX, TIME_TEXT_BYTES_MAX);
+    this.#starts = new Int32Array(types.length + 1);
   }
 
   /** Returns the space that `write()` needs for `count` keys with `words` words in all. */
@@ -62,9 +68,10 @@ export class LiveKey {
     for (let i = 0; i < parts.length; i++) {
       const part = parts[i];
       const literal = this.#literals[i + 1];
-      at = kinds[part] === "string"
-        ? copy(u8, starts[part], starts[part + 1] - 1, to, at)
-        : writeId(view, starts[part], kinds[part], to, at);
+      const time = this.#times[part];
+      if (kinds[part] === "string") at = copy(u8, starts[part], starts[part + 1] - 1, to, at);
+      else if (time === null) at = writeId(view, starts[part], kinds[part], to, at);
+      else at = writeText(timeText(time, view.getBigInt64(starts[part], true)), to, at);
       at = copy(literal, 0, literal.length, to, at);
     }
     const isUsable = at - start <= KEY_BYTES_BOUND &&
@@ -79,12 +86,18 @@ export class LiveKey {
     for (let i = 0; i < this.#parts.length; i++) {
       const kind = this.#kinds[this.#parts[i]];
       const literal = this.#literals[i + 1];
+      const time = this.#times[this.#parts[i]];
       let textWays = 0;
       for (let at = 0; at <= length; at++) nextWays[at] = 0;
       for (let at = 0; at <= length; at++) {
         if (kind === "string") {
           textWays = Math.min(2, textWays + ways[at]);
           addWays(key, start, length, literal, at, textWays);
+        } else if (ways[at] > 0 && time !== null) {
+          const end = Math.min(length, at + TIME_TEXT_BYTES_MAX);
+          for (const bytes of timeLengthsIn(time, latin1(key.subarray(start + at, start + end)))) {
+            addWays(key, start, length, literal, at + bytes, ways[at]);
+          }
         } else if (ways[at] > 0) {
           const isNegative = kind === "int64" && key[start + at] === MINUS;
           const first = isNegative ? at + 1 : at;
@@ -131,5 +144,9 @@ function writeId(view: DataView, from: number, kind: KeyKind, to: Uint8Array, at
     return writeInteger(to, at, high * 2 ** 32 + view.getUint32(from, true));
   }
   const value = kind === "int64" ? view.getBigInt64(from, true) : view.getBigUint64(from, true);
-  return at + encoder.encodeInto(String(value), to.subarray(at)).written;
+  return writeText(String(value), to, at);
+}
+
+function writeText(text: string, to: Uint8Array, at: number): number {
+  return at + encoder.encodeInto(text, to.subarray(at)).written;
 }

@@ -1,13 +1,15 @@
 // Where a row of a table has its key and its cells. All numbers are little-endian.
 //
 //   length   the row's words, only if a key or a column has values of varying length
-//   key      for each key column an int64, or a text and a zero byte
+//   key      for each key column an int64, or a text and a zero byte. A date is its days, a timestamp
+//            its ticks, and bytes are hex digits in lower case
 //   cells    the fixed values, widest first, and then the null bits
 //   tail     the values of varying length; the cell of each is a uint32 with its end in the tail
 //
 // Each part is padded with zeros to a word. A null float32 or float64 is a reserved NaN, so that rows of
 // them need no null bits, and a matrix is a plain copy.
 import type { Schema, TableColumn } from "./schema.ts";
+import { timeText } from "./value_text.ts";
 import { type ValueType, VARIABLE, widthOf } from "./value_type.ts";
 import type { WordViews } from "./word_buffer.ts";
 
@@ -21,7 +23,9 @@ export const INTEGER_KEY_BYTES = 8;
 export const NO_TEXT = 0xff;
 /** A position that a cell does not have. */
 export const NONE = -1;
+const HEX_DIGITS = "0123456789abcdef";
 
+/** The stored form of a key's column. */
 export type KeyKind = "int64" | "uint64" | "string";
 
 export interface Cell {
@@ -36,6 +40,7 @@ export interface Cell {
 }
 
 export class RowLayout {
+  readonly keyTypes: readonly ValueType[];
   readonly keyKinds: readonly KeyKind[];
   /** In the order of the schema's columns. */
   readonly cells: readonly Cell[];
@@ -46,7 +51,8 @@ export class RowLayout {
   readonly headWords: number;
 
   constructor({ keys, columns }: Pick<Schema, "keys" | "columns">) {
-    this.keyKinds = keys.map(({ type }) => keyKindOf(type));
+    this.keyTypes = keys.map(({ type }) => type);
+    this.keyKinds = this.keyTypes.map(keyKindOf);
     this.cells = columns.map((column) => {
       const bytes = isVariable(column) ? 4 : widthOf(column.type);
       return { column, bytes, at: 0, nullBit: NONE, startAt: NONE };
@@ -86,6 +92,8 @@ export class RowLayout {
     const ends = this.keyEnds(memory, word);
     return this.keyKinds.map((kind, i) => {
       const start = ends[i - 1] ?? 4 * word;
+      const type = this.keyTypes[i];
+      if (isTimeKey(type)) return timeText(type, memory.view.getBigInt64(start, true));
       if (kind === "int64") return memory.view.getBigInt64(start, true);
       if (kind === "uint64") return memory.view.getBigUint64(start, true);
       return new TextDecoder().decode(memory.u8.subarray(start, ends[i] - 1));
@@ -94,7 +102,28 @@ export class RowLayout {
 }
 
 export function keyKindOf({ name }: ValueType): KeyKind {
-  return name === "string" || name === "uint64" ? name : "int64";
+  if (name === "string" || name === "bytes") return "string";
+  return name === "uint64" ? name : "int64";
+}
+
+export function isTimeKey({ name }: ValueType): boolean {
+  return name === "date32" || name === "timestamp";
+}
+
+/** Writes the stored form of the bytes `[start, end)` in a key, and returns its end. */
+export function writeHexKey(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  to: Uint8Array,
+  at: number,
+): number {
+  for (let i = start; i < end; i++) {
+    to[at++] = HEX_DIGITS.charCodeAt(bytes[i] >> 4);
+    to[at++] = HEX_DIGITS.charCodeAt(bytes[i] & 15);
+  }
+  to[at] = 0;
+  return at + 1;
 }
 
 export function isVariable({ type }: TableColumn): boolean {

@@ -1,12 +1,17 @@
 // The columns of one version of a table. They never change.
 import { isDirectory, type StoredDirectory } from "./page_directory.ts";
+import { isSparkVector } from "./spark_vector.ts";
 import { isCount, parseStored, STRINGS_FORMAT } from "./stored_json.ts";
 import {
   DIGITS_PER_UNIT,
   hasUnit,
   isDecimal,
   isInteger,
+  isNested,
+  isScalar,
   isTypeName,
+  LEVELS_MAX,
+  partsOf,
   typeText,
   type ValueType,
 } from "./value_type.ts";
@@ -14,6 +19,10 @@ import {
 export const SCHEMA_BYTES_MAX: number = 40 * 2 ** 20;
 export const COLUMNS_MAX = 4096;
 export const KEY_COLUMNS_MAX = 16;
+/** The fields of all nested columns in a table, or in a reply. Each takes memory in a reply's plan. */
+export const NESTED_FIELDS_MAX = 16_384;
+/** A field counts once more for this many characters of its name. */
+const FIELD_NAME_LENGTH = 64;
 /** A row of 1 MiB fits with any number of columns. */
 export const ROW_BYTES_MAX = 4 * 2 ** 20;
 export const DECIMAL128_DIGITS_MAX = 38;
@@ -38,7 +47,7 @@ export interface TableColumn {
   readonly nullCount: number;
   /** It has cells that are not null, but all are NaN, or lists of only nulls and NaN. */
   readonly isBlank?: true;
-  /** The length of its lists, if they all have the same. */
+  /** The length of its lists of single values, or of Spark's vectors, if all but the empty have one. */
   readonly length?: number;
 }
 
@@ -77,11 +86,21 @@ export function isSchema(schema: Schema): boolean {
   const { keys, columns } = schema;
   return keys.length > 0 && keys.length <= KEY_COLUMNS_MAX && columns.length <= COLUMNS_MAX &&
     keys.every((key) => isColumn(key) && isKeyType(key.type)) && columns.every(isColumn) &&
-    hasValidLiveColumns(schema);
+    nestedFieldCount(columns) <= NESTED_FIELDS_MAX && hasValidLiveColumns(schema);
 }
 
 export function isKeyType(type: ValueType): boolean {
-  return type.name === "string" || isInteger(type);
+  return ["string", "bytes", "date32", "timestamp"].includes(type.name) || isInteger(type);
+}
+
+export function nestedFieldCount(columns: readonly Pick<TableColumn, "type">[]): number {
+  return columns.reduce((sum, { type }) => sum + (isNested(type) ? fieldCountOf(type) : 0), 0);
+}
+
+function fieldCountOf(type: ValueType): number {
+  const nameLength = type.fields?.reduce((sum, { name }) => sum + name.length, 0) ?? 0;
+  const own = 1 + Math.floor(nameLength / FIELD_NAME_LENGTH);
+  return partsOf(type).reduce((sum, part) => sum + fieldCountOf(part), own);
 }
 
 function isLiveType({ name, element }: ValueType, length: number | undefined): boolean {
@@ -106,14 +125,27 @@ function hasValidLiveColumns({ keys, columns, live }: Schema): boolean {
 }
 
 function isColumn({ name, type, nullCount, length }: TableColumn): boolean {
-  const hasLength = length === undefined ? type.form !== "fixed" : isCount(length, ROW_BYTES_MAX);
-  if (typeof name !== "string" || !isCount(nullCount) || !hasLength) return false;
-  return type.name === "list" ? isScalar(type.element!) : length === undefined && isScalar(type);
+  if (typeof name !== "string" || !isCount(nullCount) || !isTableType(type)) return false;
+  if (length === undefined) return type.form !== "fixed" || isNested(type) && hasSize(type);
+  if (isSparkVector(type)) return isCount(length, 2 ** 31);
+  return isCount(length, ROW_BYTES_MAX) && type.name === "list" && !isNested(type);
 }
 
-function isScalar(type: ValueType): boolean {
-  const { name, digits, precision, zone, element } = type;
-  if (!isTypeName(name) || name === "list" || element !== undefined) return false;
+function hasSize({ form, size }: ValueType): boolean {
+  return form === "fixed" ? isCount(size!, ROW_BYTES_MAX) : size === undefined;
+}
+
+/** Whether a table can store the values of a type that is inside of `level` others. */
+export function isTableType(type: ValueType, level: number = 0): boolean {
+  const { name, digits, precision, zone, element, fields } = type;
+  if (!isTypeName(name) || (name === "list") !== (element !== undefined)) return false;
+  if ((name === "struct" || name === "map") !== (fields !== undefined)) return false;
+  if (!isScalar(type)) {
+    const parts = partsOf(type);
+    return level < LEVELS_MAX && (name === "map" ? parts.length === 2 : parts.length > 0) &&
+      (fields ?? []).every((field) => typeof field.name === "string") &&
+      parts.every((part) => hasSize(part) && isTableType(part, level + 1));
+  }
   if (isDecimal(type)) {
     return isCount(precision!, DECIMAL256_DIGITS_MAX) && isCount(digits!, DECIMAL256_DIGITS_MAX);
   }

@@ -11,7 +11,7 @@ const SAMPLE_ROWS = 1000;
 
 /** Returns a line for the summary, or null if no sampled row has a TTL that the user may read. */
 export async function describeExpiry(keys: ValueSet, target: TableTarget): Promise<string | null> {
-  const sample = new Cells("BYTES");
+  const sample = new Cells();
   const count = Math.min(SAMPLE_ROWS, keys.size);
   for (let i = 0; i < count; i++) sample.addBytes(keys.bytesOf(Math.floor(i * keys.size / count)));
   const ttls: number[] = [];

@@ -126,9 +126,9 @@ async function verify(
   };
 }
 
-function describeColumns({ table, fields, nullCounts }: RowSource): string[] {
+function describeColumns({ table, fields, nullCounts, roundedFields }: RowSource): string[] {
   return columnLines(fields.map((field, i) => {
-    const rounding = table.roundedColumns.has(field) ? ", rounded to float32" : "";
+    const rounding = roundedFields.has(field) ? ", rounded to float32" : "";
     return [field, `${table.typeNameOf(field)}${rounding}, ${counted(nullCounts[i], "null")}`];
   }));
 }

@@ -2,13 +2,14 @@
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import type { Cells } from "../parquet/cells.ts";
 import { chosenColumns, missingKeyError, refuseTypes } from "../rows/column_choice.ts";
-import { checkKeys, type TableKeys } from "../rows/key_check.ts";
 import type { KeyTemplate } from "../rows/key_template.ts";
 import { joined, RowBatch } from "../rows/row_batch.ts";
 import { RowRate } from "../rows/row_rate.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { TableOptions } from "../rows/table_options.ts";
 import { CALL_BYTES } from "../rows/table_target.ts";
+import { fieldView, isFieldType } from "./field_cells.ts";
+import { checkKeys, type TableKeys } from "./key_check.ts";
 
 /** Even with short keys and one column, this many rows fill a call. */
 const CALL_ROWS_MAX = 32_768;
@@ -20,6 +21,8 @@ export class RowSource {
   readonly keys: TableKeys;
   /** For each field, the nulls and NaNs in the batches so far. */
   readonly nullCounts: number[];
+  /** The fields whose lists were rounded to float32, in the batches so far. */
+  readonly roundedFields: Set<string> = new Set();
   readonly #rate: RowRate;
 
   /** Checks the columns' types and the keys, and throws if the table cannot be loaded. */
@@ -52,7 +55,9 @@ export class RowSource {
 
   *#keptRows(bytes: number, rowsMax: number): Generator<RowBatch> {
     const { table, template, fields, keys: { keptRows } } = this;
-    const slices = table.slices([...template.columns, ...fields], bytes, rowsMax);
+    const views = [...template.columns, ...fields]
+      .map((name) => fieldView(table, name, () => this.roundedFields.add(name)));
+    const slices = table.slices(views, bytes, rowsMax);
     for (const { columns, rowInTable } of slices) {
       const all = new RowBatch(template.render(columns), columns.slice(template.columns.length));
       yield keptRows === null ? all : all.filter((row) => keptRows[rowInTable + row] === 1);
@@ -62,8 +67,7 @@ export class RowSource {
 
 function fieldsOf(table: ParquetDataset, key: KeyTemplate, selected?: readonly string[]): string[] {
   const fields = chosenColumns(table, key.columns, selected);
-  refuseTypes(table, fields, ({ kind }) => kind === "unsupported");
-  for (const name of fields) table.checkTypes(name);
+  refuseTypes(table, fields, isFieldType);
   return fields;
 }
 

@@ -1,6 +1,7 @@
 // Writes a table's rows with HSETROWS, and counts those that the server has acknowledged.
 import { ErrorReply } from "../client/connection.ts";
 import { STATUS } from "../client/reply_reader.ts";
+import { VARYING } from "../parquet/cells.ts";
 import type { NodeLink } from "../rows/node_link.ts";
 import type { RowBatch } from "../rows/row_batch.ts";
 import type { TableTarget } from "../rows/table_target.ts";
@@ -28,7 +29,7 @@ export class RowWriter {
       this.writtenCount += batch.count;
       const { keys, columns } = batch;
       // A null float is stored as NaN.
-      if (columns.some(({ format }) => format !== "BYTES")) return;
+      if (columns.some(({ width }) => width !== VARYING)) return;
       for (let row = 0; row < batch.count; row++) {
         if (columns.every((cells) => cells.isNull(row))) this.emptyRows.add(keys, row);
       }

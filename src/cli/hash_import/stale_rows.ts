@@ -86,7 +86,7 @@ export class StaleRows {
   /** A row that is replaced by a null has no field, and so no hash. */
   async remove(): Promise<void> {
     const batches = this.#stale.values().map(({ keys }) => {
-      const nulls = new Cells("BYTES");
+      const nulls = new Cells();
       while (nulls.count < keys.count) nulls.addNull();
       return new RowBatch(keys, [nulls]);
     });
@@ -124,7 +124,7 @@ export class StaleRows {
   /** Whether a key starts with that of a current or a former row, and a colon. */
   #isUnderRow(key: Uint8Array): boolean {
     for (let at = key.indexOf(COLON); at >= 0; at = key.indexOf(COLON, at + 1)) {
-      const start = new Cells("BYTES");
+      const start = new Cells();
       start.addBytes(key.subarray(0, at));
       if (this.source.keys.all.has(start, 0) || this.#found.has(start, 0)) return true;
     }
@@ -159,7 +159,7 @@ async function* hashesOf(target: TableTarget, pattern: string): AsyncGenerator<C
       const reply = await target.withLink(node, (link) => link.ask(scan));
       const [next, names] = reply as [Uint8Array, Uint8Array[]];
       for (let at = 0; at < names.length; at += READ_ROWS_MAX) {
-        const keys = new Cells("BYTES");
+        const keys = new Cells();
         for (const name of names.slice(at, at + READ_ROWS_MAX)) keys.addBytes(name);
         yield keys;
       }

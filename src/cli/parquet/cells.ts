@@ -1,30 +1,23 @@
-// Consecutive values of one column, encoded as HSETROWS takes them.
+// Consecutive values of one column.
 //
-//   FP32, FP64   little-endian floats; a null is NaN
-//   BYTES        each value after its length as a uint32; the length 2^32 − 1 is a null
-//
-// A versioned table also reads INT32 and INT64, which are a file's integers without nulls.
+// Values of one width follow each other. Others each follow their length as a uint32, and the length
+// 2^32 − 1 is a null. HSETROWS takes both forms.
 import { grown } from "../../bytes/grown_array.ts";
 import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 
-export type CellFormat = "FP32" | "FP64" | "INT32" | "INT64" | "BYTES";
-
+/** The width of cells whose lengths vary. */
+export const VARYING = 0;
 /** In a list of indexes, this stands for a null. */
 export const NULL_INDEX = -1;
 const LENGTH_BYTES = 4;
 const NULL_LENGTH = 2 ** 32 - 1;
-const WIDTHS: Readonly<Record<CellFormat, number>> = {
-  FP32: 4,
-  FP64: 8,
-  INT32: 4,
-  INT64: 8,
-  BYTES: 0,
-};
 const OFFSETS_START = 16;
 /** For each unit of UTF-16. */
 const UTF8_BYTES_MAX = 3;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+type Numbers = ArrayBufferView & { readonly BYTES_PER_ELEMENT: number };
 
 export class Cells {
   count = 0;
@@ -32,24 +25,22 @@ export class Cells {
   length = 0;
   bytes: Uint8Array;
   view: DataView;
-  /** The size of a number, or 0 for BYTES. */
-  readonly width: number;
-  /** For BYTES: the offset of each value's length, and then the end. */
+  /** If the lengths vary: the offset of each value's length, and then the end. */
   #offsets = new Int32Array(OFFSETS_START);
 
-  constructor(readonly format: CellFormat, capacityBytes: number = 0) {
-    this.width = WIDTHS[format];
+  constructor(readonly width: number = VARYING, capacityBytes: number = 0) {
     this.bytes = new Uint8Array(capacityBytes);
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Returns cells that share the memory of `floats`. */
-  static ofFloats(floats: Float32Array | Float64Array): Cells {
-    return Cells.sharing(floats instanceof Float32Array ? "FP32" : "FP64", floats);
+  static zeros(width: number, count: number): Cells {
+    return Cells.sharing(new Uint8Array(width * count), width);
   }
 
-  static sharing(format: CellFormat, { buffer, byteOffset, byteLength }: ArrayBufferView): Cells {
-    const cells = new Cells(format);
+  /** Returns cells that share the memory of `values`. */
+  static sharing(values: Numbers, width: number = values.BYTES_PER_ELEMENT): Cells {
+    const { buffer, byteOffset, byteLength } = values;
+    const cells = new Cells(width);
     cells.bytes = new Uint8Array(buffer, byteOffset, byteLength);
     cells.view = new DataView(buffer, byteOffset, byteLength);
     cells.count = byteLength / cells.width;
@@ -80,7 +71,7 @@ export class Cells {
     return this.bytes.subarray(this.startOf(index), this.endOf(index));
   }
 
-  /** Returns a value of BYTES as text, for messages. */
+  /** Returns a value as text, for messages. */
   textOf(index: number): string {
     return decoder.decode(this.bytesOf(index));
   }
@@ -90,12 +81,13 @@ export class Cells {
     return this.width === 4 ? view.getFloat32(index * 4, true) : view.getFloat64(index * 8, true);
   }
 
+  /** Cells of one width must be floats for this and `addSelected()`, and have NaN for a null. */
   isNull(index: number): boolean {
     if (this.width !== 0) return Number.isNaN(this.floatOf(index));
     return this.view.getUint32(this.#offsets[index], true) === NULL_LENGTH;
   }
 
-  /** Starts a value of BYTES, and returns the offset in `bytes` at which to write it. */
+  /** Starts a value of varying length, and returns the offset in `bytes` at which to write it. */
   begin(bytesMax: number): number {
     this.#reserve(1, LENGTH_BYTES + bytesMax);
     return this.length + LENGTH_BYTES;
@@ -123,14 +115,14 @@ export class Cells {
     this.finish(at + encoder.encodeInto(text, this.bytes.subarray(at)).written);
   }
 
-  /** Appends a null to BYTES. */
+  /** Appends a null to values of varying length. */
   addNull(): void {
     const end = this.begin(0);
     this.view.setUint32(this.length, NULL_LENGTH, true);
     this.#endValue(end);
   }
 
-  /** Appends the values `[start, end)` of cells of the same format. */
+  /** Appends the values `[start, end)` of cells of the same width. */
   addRange(from: Cells, start: number, end: number): void {
     const first = from.#offsetOf(start);
     const last = from.#offsetOf(end);
@@ -142,7 +134,7 @@ export class Cells {
     this.length = this.#copy(from, first, last, this.length);
   }
 
-  /** Appends the values that `indexes[start..end)` select from cells of the same format. */
+  /** Appends the values that `indexes[start..end)` select from cells of the same width. */
   addSelected(from: Cells, indexes: Int32Array, start: number, end: number): void {
     if (this.width !== 0) return this.#addSelectedFloats(from.view, indexes, start, end);
     for (let i = start; i < end; i++) {
@@ -160,7 +152,7 @@ export class Cells {
   /** Returns a copy of the values at `indexes`. */
   select(indexes: Int32Array): Cells {
     const expectedBytes = Math.ceil(this.length / this.count * indexes.length);
-    const selected = new Cells(this.format, expectedBytes || 0);
+    const selected = new Cells(this.width, expectedBytes || 0);
     selected.addSelected(this, indexes, 0, indexes.length);
     return selected;
   }

@@ -1,48 +1,31 @@
 // The columns of a table's file: their types, and the pages in which their values are read.
-import { type CellFormat, Cells, NULL_INDEX } from "./cells.ts";
+import { DECIMAL128_DIGITS_MAX } from "../../tables/schema.ts";
+import { typeText, type ValueType } from "../../tables/value_type.ts";
+import { Cells, NULL_INDEX } from "./cells.ts";
 
-export interface ColumnType {
-  /** The name in the summary and in messages. */
-  readonly name: string;
-  /** An "integer" and a "decimal" are numbers as text. A column of "null" has no other values. */
-  readonly kind: "float" | "integer" | "decimal" | "text" | "vector" | "null" | "unsupported";
-  readonly format: CellFormat;
-  /** For an integer whose writer has named them: its width and its sign. */
-  readonly bits?: number;
-  readonly isSigned?: boolean;
-  /** The digits after the point of a decimal, or of the seconds of a time that is stored as ticks. */
-  readonly digits?: number;
-  /** Whether a time is an instant, and not a local time. Older files do not say. */
-  readonly hasZone?: boolean;
-  /** What Arrow's types add: a zone's name, a decimal's precision, and a variant of the layout. */
-  readonly zone?: string;
-  readonly precision?: number;
-  readonly form?: "large" | "fixed";
-  /** The type of a list's elements. */
-  readonly element?: ColumnType;
+/**
+ * A cell has the bytes that a table stores for the type. Only an integer may be wider, as
+ * `integer_cells.ts` describes.
+ */
+export interface ColumnType extends ValueType {
+  /** The name of a type that cannot be read. */
+  readonly unsupported?: string;
+  /** Whether a timestamp has no annotation that states its unit and its zone. */
+  readonly isInferred?: true;
 }
 
 /** Consecutive values of a column. With `indexes`, those select the values from `cells`. */
 export interface Page {
   readonly cells: Cells;
   readonly indexes: Int32Array | null;
-  /** Whether a value lost precision in its conversion to float32. */
-  readonly isRounded?: boolean;
 }
 
-/** Collects the elements of one list at a time. */
-export interface OpenList {
-  readonly isRounded?: boolean;
-  add(elements: Page, start: number, end: number): void;
-  /** Appends the list as one value, and starts the next. */
-  moveTo(cells: Cells): void;
-}
-
-/** Another way to read a stored column than as text and vectors. */
+/** A column's values as a type that holds them. */
 export interface Reading {
-  /** Whether integers stay as they are stored, for a column with `integerBytes`. */
-  readonly keepsIntegers?: boolean;
-  readonly list?: OpenList;
+  /** Each cell then starts with the bytes that a table stores for this type. */
+  readonly type: ValueType;
+  /** A lower limit for one list than the reader's own. */
+  readonly bytesMax?: number;
 }
 
 export interface Column {
@@ -50,35 +33,59 @@ export interface Column {
   readonly type: ColumnType;
   /** Whether the file is known to have only nulls in it, so that its type may be a writer's guess. */
   readonly hasOnlyNulls?: boolean;
-  /** The width of its values or elements, if the file stores them as integers. */
-  readonly integerBytes?: number | undefined;
-  /** Yields at least the file's number of rows, or throws. A page is valid until the next. */
+  /**
+   * Yields at least the file's number of rows, or throws. A page is valid until the next. A column of
+   * lists, structs or maps needs `reading`, and others ignore it. `readAs()` serves both.
+   */
   pages(file: Deno.FsFile, reading?: Reading): Iterable<Page>;
 }
 
-export const INTEGER: ColumnType = { name: "integer", kind: "integer", format: "BYTES" };
-export const BOOLEAN: ColumnType = { name: "boolean", kind: "integer", format: "BYTES" };
-export const DATE: ColumnType = { name: "date", kind: "integer", format: "BYTES", hasZone: false };
-export const TIMESTAMP: ColumnType = { name: "timestamp", kind: "decimal", format: "BYTES" };
-export const DURATION: ColumnType = { name: "duration", kind: "decimal", format: "BYTES" };
-/** A time of day, which only a versioned table can hold. */
-export const TIME: ColumnType = unsupported("time");
-export const DECIMAL: ColumnType = { name: "decimal", kind: "decimal", format: "BYTES" };
-export const FLOAT16: ColumnType = { name: "float16", kind: "float", format: "FP32" };
-export const FLOAT32: ColumnType = { name: "float32", kind: "float", format: "FP32" };
-export const FLOAT64: ColumnType = { name: "float64", kind: "float", format: "FP64" };
-export const BYTES: ColumnType = { name: "bytes", kind: "text", format: "BYTES" };
-export const UUID: ColumnType = { name: "UUID", kind: "text", format: "BYTES" };
-export const STRING: ColumnType = { name: "string", kind: "text", format: "BYTES" };
+export const ONLY_NULLS: ColumnType = { name: "null" };
 /** pandas records a category without the type of its values. */
-export const CATEGORY: ColumnType = { name: "category", kind: "text", format: "BYTES" };
-export const ONLY_NULLS: ColumnType = { name: "null", kind: "null", format: "BYTES" };
+export const CATEGORY: ColumnType = { name: "string" };
+export const INT128: ColumnType = decimalType(39, 0);
+export const UINT128: ColumnType = decimalType(39, 0);
 
 /** The rows in a page of a column that is not stored in the file. */
 export const GENERATED_PAGE_ROWS = 1024;
 
 export function unsupported(name: string): ColumnType {
-  return { name, kind: "unsupported", format: "BYTES" };
+  return { name: "bytes", unsupported: name };
+}
+
+export function decimalType(precision: number, digits: number): ColumnType {
+  const name = precision > DECIMAL128_DIGITS_MAX ? "decimal256" : "decimal128";
+  return { name, precision, digits };
+}
+
+export function timeType(digits: number): ColumnType {
+  return { name: digits > 3 ? "time64" : "time32", digits };
+}
+
+export function nameOf(type: ColumnType): string {
+  return type.unsupported ?? typeText(type);
+}
+
+/** Returns a column with other cells. */
+export function mapCells(column: Column, convert: (cells: Cells) => Cells): Column {
+  return { ...column, pages: (file) => convertedPages(column.pages(file), convert) };
+}
+
+/** Consecutive pages may share the cells of a dictionary, which are converted once. */
+export function* convertedPages<Kind extends Page>(
+  pages: Iterable<Kind>,
+  convert: (cells: Cells) => Cells,
+): Generator<Kind> {
+  let stored: Cells | null = null;
+  let cells = new Cells();
+  for (const page of pages) {
+    // A page of nulls, which has no cells, may come between those of a dictionary.
+    if (page.cells !== stored && page.cells.count > 0) {
+      stored = page.cells;
+      cells = convert(stored);
+    }
+    yield cells === page.cells ? page : { ...page, cells };
+  }
 }
 
 /** Returns a column that has the one value of `value` in every row, or only nulls. */
@@ -88,7 +95,7 @@ export function constantColumn(name: string, type: ColumnType, value: Cells | nu
     type,
     hasOnlyNulls: value === null,
     *pages(): Generator<Page> {
-      const cells = value ?? new Cells(type.format);
+      const cells = value ?? new Cells();
       const indexes = new Int32Array(GENERATED_PAGE_ROWS).fill(value === null ? NULL_INDEX : 0);
       for (;;) yield { cells, indexes };
     },
@@ -108,9 +115,8 @@ export function reasonOf(error: unknown): string {
 
 /** Reads a column in steps of any size, and holds one page at a time. */
 export class ColumnCursor {
-  isRounded = false;
   readonly #pages: Iterator<Page>;
-  #page: Page = { cells: new Cells("BYTES"), indexes: null };
+  #page: Page = { cells: new Cells(), indexes: null };
   #at = 0;
 
   constructor(readonly column: Column, file: Deno.FsFile) {
@@ -164,6 +170,5 @@ export class ColumnCursor {
       throw new Error(`in the column ${name}: ${reasonOf(cause)}`, { cause });
     }
     this.#at = 0;
-    this.isRounded ||= this.#page.isRounded ?? false;
   }
 }

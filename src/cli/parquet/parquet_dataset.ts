@@ -7,9 +7,10 @@ import {
   ColumnCursor,
   type ColumnType,
   constantColumn,
+  nameOf,
   ONLY_NULLS,
 } from "./column.ts";
-import { fullNameOf, haveCommonType, widened } from "./common_type.ts";
+import { commonType } from "./common_type.ts";
 import { type ParquetContents, readParquetFooter } from "./format/parquet_file.ts";
 import { partitionColumns } from "./partition_columns.ts";
 import { findTableParts, type TableFolder, type TablePart } from "./table_folder.ts";
@@ -28,16 +29,21 @@ interface TableFile {
 }
 
 export interface OpenFile extends TableFile {
+  /** Returns a column, which has only nulls if the file lacks it, or has no values in it. */
+  column(name: string): Column;
   readonly handle: Deno.FsFile;
   /** Runs `work`, unless the file has changed. An error names the file. */
   read<Result>(work: () => Result): Result;
 }
 
-/** One of a column's types, and the first file that has it. */
+/** A column's type in one file. */
 interface TypeUse {
   readonly type: ColumnType;
   readonly path: string;
 }
+
+/** A column of a file as its slices should have it. Their cells have this width. */
+export type ColumnView = (file: OpenFile) => { readonly column: Column; readonly width: number };
 
 /** Consecutive rows of one file. */
 export interface Slice {
@@ -51,11 +57,9 @@ export interface Slice {
 
 export class ParquetDataset {
   readonly rowCount: number;
-  /** The columns whose lists were rounded to float32, as far as they have been read. */
-  readonly roundedColumns: Set<string> = new Set();
   readonly folder: TableFolder;
   readonly #files: readonly TableFile[];
-  /** Each column's types. Files may differ, as when pandas turns integers with nulls into floats. */
+  /** Each column's distinct types, with their first files. pandas turns integers with nulls into floats. */
   readonly #types: ReadonlyMap<string, readonly TypeUse[]>;
 
   /** Reads the footers of all files. `warn` gets a message about each file that is left out. */
@@ -82,21 +86,25 @@ export class ParquetDataset {
   }
 
   typeNameOf(name: string): string {
-    return [...new Set(this.typesOf(name).map((type) => type.name))].join(" or ");
+    return [...new Set(this.typesOf(name).map(nameOf))].join(" or ");
   }
 
-  /** Throws if a column's types have no exact common type, or do not pass a stricter test. */
-  checkTypes(name: string, agree: typeof haveCommonType = haveCommonType): void {
+  /** Returns the type that holds a column's values in all files, or throws. Its types must be supported. */
+  typeOf(name: string): ColumnType {
     const uses = this.#usesOf(name);
-    for (const first of uses) {
-      const second = uses.find(({ type }) => !agree(first.type, type));
-      if (second === undefined) continue;
-      throw new Error(
-        `the column ${JSON.stringify(name)} has the type ${fullNameOf(first.type)} in ` +
-          `${first.path}, but ${fullNameOf(second.type)} in ${second.path}: ` +
-          "convert it to one type",
-      );
+    let common = uses[0].type;
+    for (const { type, path } of uses) {
+      const next = commonType(common, type);
+      if (next === null) {
+        const first = uses.find((use) => commonType(use.type, type) === null) ?? uses[0];
+        throw new Error(
+          `the column ${JSON.stringify(name)} has the type ${nameOf(first.type)} in ` +
+            `${first.path}, but ${nameOf(type)} in ${path}: convert it to one type`,
+        );
+      }
+      common = next;
     }
+    return common;
   }
 
   /** Returns the path of the file that has a row of the table. */
@@ -116,15 +124,6 @@ export class ParquetDataset {
     return `Its columns are ${columns.join(", ")}`;
   }
 
-  /** Returns a column's type in each file that has values in it, or else its one type. */
-  allUsesOf(name: string): readonly TypeUse[] {
-    const uses = this.#files.flatMap(({ path, rowCount, columns }) => {
-      const column = columns.get(name);
-      return column && rowCount > 0 && hasValues(column) ? [{ type: column.type, path }] : [];
-    });
-    return uses.length > 0 ? uses : this.#usesOf(name);
-  }
-
   /** Yields the files in order, each of which is open until the next. */
   *files(): Generator<OpenFile> {
     for (const file of this.#files) {
@@ -136,24 +135,27 @@ export class ParquetDataset {
           }
           return work();
         });
-      yield { ...file, handle, read };
+      const column = (name: string): Column => {
+        const stored = file.columns.get(name);
+        return stored && hasValues(stored) ? stored : constantColumn(name, ONLY_NULLS, null);
+      };
+      yield { ...file, handle, column, read };
     }
   }
 
-  /** Yields the rows of the named columns. A slice ends once it has `bytesMin` or `rowsMax`. */
-  *slices(names: readonly string[], bytesMin: number, rowsMax: number): Generator<Slice> {
+  /** Yields the rows of some columns. A slice ends once it has `bytesMin` or `rowsMax`. */
+  *slices(views: readonly ColumnView[], bytesMin: number, rowsMax: number): Generator<Slice> {
     let columns: Cells[] = [];
-    for (const { path, rowCount, firstRow, columns: stored, handle, read } of this.files()) {
-      const cursors = names.map((name) => new ColumnCursor(this.#columnOf(name, stored), handle));
+    for (const file of this.files()) {
+      const { path, rowCount, firstRow, handle, read } = file;
+      const opened = views.map((view) => view(file));
+      const cursors = opened.map(({ column }) => new ColumnCursor(column, handle));
       for (let rowInFile = 0; rowInFile < rowCount;) {
-        columns = cursors.map(({ column }, i) => new Cells(column.type.format, columns[i]?.length));
+        columns = opened.map(({ width }, i) => new Cells(width, columns[i]?.length));
         const countMax = Math.min(rowsMax, rowCount - rowInFile);
         const count = read(() => fill(columns, cursors, bytesMin, countMax));
         yield { path, rowInFile, rowInTable: firstRow + rowInFile, count, columns };
         rowInFile += count;
-      }
-      for (const { column, isRounded } of cursors) {
-        if (isRounded) this.roundedColumns.add(column.name);
       }
     }
   }
@@ -162,20 +164,6 @@ export class ParquetDataset {
     const uses = this.#types.get(name);
     if (uses !== undefined) return uses;
     throw new Error(`${this.path} has no column ${JSON.stringify(name)}. ${this.columnList()}`);
-  }
-
-  /** A file that lacks a column, or its type, has nulls in it. Beside floats, those are NaN. */
-  #columnOf(name: string, stored: TableFile["columns"]): Column {
-    const column = stored.get(name);
-    const types = this.typesOf(name);
-    const floats = types.filter(({ kind }) => kind === "float");
-    const widest = floats.find(({ format }) => format === "FP64") ?? floats.at(0);
-    const isTyped = column !== undefined && column.type.kind !== "null" &&
-      types.some((type) => type.name === column.type.name);
-    if (!isTyped) {
-      return constantColumn(name, widest ?? ONLY_NULLS, null);
-    }
-    return column.type.format === "FP32" && widest?.format === "FP64" ? widened(column) : column;
   }
 }
 
@@ -213,8 +201,8 @@ function typesIn(files: readonly TableFile[]): Map<string, TypeUse[]> {
       const { name, type } = column;
       const uses = types.getOrInsert(name, []);
       if (!hasValues(column)) {
-        if ((guesses.get(name)?.type.kind ?? "null") === "null") guesses.set(name, { type, path });
-      } else if (!uses.some((use) => fullNameOf(use.type) === fullNameOf(type))) {
+        if ((guesses.get(name)?.type.name ?? "null") === "null") guesses.set(name, { type, path });
+      } else if (!uses.some((use) => JSON.stringify(use.type) === JSON.stringify(type))) {
         uses.push({ type, path });
       }
     }
@@ -223,8 +211,8 @@ function typesIn(files: readonly TableFile[]): Map<string, TypeUse[]> {
   return types;
 }
 
-export function hasValues({ type, hasOnlyNulls }: Column): boolean {
-  return type.kind !== "null" && !hasOnlyNulls;
+function hasValues({ type, hasOnlyNulls }: Column): boolean {
+  return type.name !== "null" && !hasOnlyNulls;
 }
 
 function versionOf(file: Deno.FsFile): string {

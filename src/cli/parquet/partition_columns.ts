@@ -5,15 +5,11 @@
 // folder's text.
 import { unescape } from "node:querystring";
 import {
-  BOOLEAN,
   CATEGORY,
   type Column,
   type ColumnType,
   constantColumn,
-  DATE,
-  INTEGER,
-  STRING,
-  TIMESTAMP,
+  nameOf,
   unsupported,
 } from "./column.ts";
 import { partitionCell } from "./partition_values.ts";
@@ -28,7 +24,18 @@ export interface PartitionedFile {
 }
 
 const HIVE_NULL = "__HIVE_DEFAULT_PARTITION__";
-const GUESSED_TYPES: readonly ColumnType[] = [INTEGER, BOOLEAN, DATE, TIMESTAMP, STRING];
+/** The unit of a timestamp, unless the metadata has one or a value needs nanoseconds. */
+const TIME_DIGITS = 6;
+const NS_DIGITS = 9;
+const INTEGER: ColumnType = { name: "int64" };
+const STRING: ColumnType = { name: "string" };
+const GUESSED_TYPES: readonly ColumnType[] = [
+  INTEGER,
+  { name: "bool" },
+  { name: "date32" },
+  { name: "timestamp", isInferred: true },
+  STRING,
+];
 const VERBATIM_TYPES: readonly ColumnType[] = [INTEGER, STRING];
 
 /** Returns the partition columns of each file. */
@@ -67,17 +74,24 @@ function textsOf(files: readonly PartitionedFile[], escapedName: string): (strin
 function guessedType(texts: readonly (string | null)[], types: readonly ColumnType[]): ColumnType {
   const fits = (text: string, type: ColumnType): boolean =>
     // Strings such as "True" and "TRUE" would become one value.
-    (type !== BOOLEAN || text === text.toLowerCase()) && partitionCell(text, type) !== null;
+    (type.name !== "bool" || text === text.toLowerCase()) &&
+    columnOf("", type, text).type.unsupported === undefined;
   const distinct = [...new Set(texts)].filter((text) => text !== null);
   return types.find((type) => distinct.every((text) => fits(text, type)))!;
 }
 
 /** A value that contradicts its type is an error only if the column is loaded. */
-function columnOf(name: string, type: ColumnType, text: string | null): Column {
-  if (text === null) return constantColumn(name, type, null);
-  const cell = partitionCell(text, type);
-  if (cell !== null) return constantColumn(name, type, cell);
-  const contradiction = `${type.name} in the metadata, but ${JSON.stringify(text)} in a folder`;
-  const refused = type.kind === "unsupported" ? type : unsupported(contradiction);
-  return constantColumn(name, refused, partitionCell(text, STRING));
+function columnOf(name: string, declared: ColumnType, text: string | null): Column {
+  const types = declared.name === "timestamp"
+    ? [declared.digits ?? TIME_DIGITS, NS_DIGITS].map((digits) => ({ ...declared, digits }))
+    : [declared];
+  for (const type of types) {
+    const cell = text === null ? null : partitionCell(text, type);
+    if (text === null || cell !== null) return constantColumn(name, type, cell);
+  }
+  const contradiction = `${nameOf(types[0])} in the metadata, but ${
+    JSON.stringify(text)
+  } in a folder`;
+  const refused = unsupported(declared.unsupported ?? contradiction);
+  return constantColumn(name, refused, partitionCell(text!, STRING));
 }

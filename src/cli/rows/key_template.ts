@@ -1,6 +1,7 @@
 // The template of `--key`, such as `user:{user_id}`, which turns columns into keys.
 import { latin1 } from "../../bytes/latin1.ts";
-import { Cells } from "../parquet/cells.ts";
+import { hasUnit, isDecimal, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { Cells, VARYING } from "../parquet/cells.ts";
 import type { ColumnType } from "../parquet/column.ts";
 
 const TOKEN = /\{\{|\}\}|\{([^{}]*)\}|[^{}]+|./gs;
@@ -13,7 +14,7 @@ type TypesOf = (column: string) => readonly ColumnType[];
 export class KeyTemplate {
   /** The column of each placeholder. */
   readonly columns: string[] = [];
-  readonly #literals = new Cells("BYTES");
+  readonly #literals = new Cells();
 
   /** Throws if a brace is unpaired, or if the template names no column. */
   constructor(text: string) {
@@ -59,7 +60,7 @@ export class KeyTemplate {
     const parts = values.slice(0, this.columns.length);
     const { count } = parts[0];
     const capacity = parts.reduce((sum, part) => sum + part.length, count * literals.length);
-    const keys = new Cells("BYTES", capacity);
+    const keys = new Cells(VARYING, capacity);
     for (let row = 0; row < count; row++) {
       let bytesMax = literals.length;
       for (const part of parts) bytesMax += part.endOf(row) - part.startOf(row);
@@ -89,7 +90,7 @@ export class KeyTemplate {
   }
 }
 
-function patternOf({ kind }: ColumnType): string {
-  if (kind === "integer") return INTEGER_PATTERN;
-  return kind === "decimal" ? DECIMAL_PATTERN : TEXT_PATTERN;
+function patternOf(type: ColumnType): string {
+  if (widthOf(type) === VARIABLE || type.name === "null") return TEXT_PATTERN;
+  return isDecimal(type) || hasUnit(type) ? DECIMAL_PATTERN : INTEGER_PATTERN;
 }

@@ -5,7 +5,7 @@ import { batchWord, CommandBatch } from "../transfer/command_batch.ts";
 import { addCommand } from "../transfer/import_commands.ts";
 import type { Words } from "../transfer/log_reader.ts";
 import { RetryingConnection } from "../transfer/retrying_connection.ts";
-import type { Cells } from "../parquet/cells.ts";
+import { type Cells, VARYING } from "../parquet/cells.ts";
 import type { RowBatch } from "./row_batch.ts";
 
 /** With this delay between attempts, a lost connection is given up after a few seconds. */
@@ -37,7 +37,10 @@ export class NodeLink {
     names: readonly string[],
     options: readonly string[],
   ): Promise<void> {
-    const fields = columns.flatMap((cells, i) => [names[i], cells.format, cells.encoded]);
+    const fields = columns.flatMap(({ width, encoded }, i) => {
+      const format = width === VARYING ? "BYTES" : `FP${8 * width}`;
+      return [names[i], format, encoded];
+    });
     await this.#askForKeys("HSETROWS", keys, [...options, "FIELDS", `${names.length}`, ...fields]);
   }
 

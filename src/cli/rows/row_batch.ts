@@ -22,9 +22,9 @@ export class RowBatch {
     return new RowBatch(this.keys.select(indexes), columns);
   }
 
-  /** Appends another batch's rows, unless its formats differ. Returns whether it did. */
+  /** Appends another batch's rows, unless its widths differ. Returns whether it did. */
   tryAppend({ keys, columns, count }: RowBatch): boolean {
-    if (columns.some(({ format }, i) => format !== this.columns[i].format)) return false;
+    if (columns.some(({ width }, i) => width !== this.columns[i].width)) return false;
     this.keys.addRange(keys, 0, count);
     for (const [i, cells] of columns.entries()) this.columns[i].addRange(cells, 0, count);
     return true;

@@ -8,7 +8,7 @@ import { KeyTemplate } from "./key_template.ts";
 export interface TableOptions extends ClientOptions, CheckOptions {
   readonly key?: KeyTemplate;
   readonly columns?: readonly string[];
-  readonly latest?: string;
+  readonly latest?: readonly string[];
   readonly replace: boolean;
   /** In seconds. */
   readonly ttl?: number;
@@ -24,8 +24,9 @@ const RATE_MAX = 1_000_000_000;
 const HELP_GROUP = "Flags for Parquet:";
 const FLAGS_FOR_KEYS: readonly string[] = ["--match", "--skip", "--follow", "--ttl-tolerance"];
 
+/** `\,` is a comma in a name. */
 export function parseNames(text: string, earlier: readonly string[] = []): string[] {
-  return [...earlier, ...text.split(",")];
+  return [...earlier, ...text.split(/(?<!\\),/).map((name) => name.replaceAll("\\,", ","))];
 }
 
 export function columnsOption(): Option {
@@ -34,7 +35,8 @@ export function columnsOption(): Option {
 }
 
 export function latestOption(): Option {
-  return new Option("--latest <column>", "of a key's rows, keep the one with the greatest value");
+  return new Option("--latest <columns>", "of a key's rows, keep the one with the greatest values")
+    .argParser(parseNames);
 }
 
 export function rateOption(): Option {

@@ -1,6 +1,6 @@
 // An exact set of byte strings that numbers its members, for tens of millions of keys.
 import { compareBytes } from "../../bytes/piecewise_bytes.ts";
-import { Cells } from "../parquet/cells.ts";
+import { Cells, VARYING } from "../parquet/cells.ts";
 
 export const ABSENT = -1;
 /** Members are stored in blocks, so that growth copies little, and no offset exceeds 32 bits. */
@@ -21,7 +21,7 @@ export class ValueSet {
     const at = this.#find(cells, index, hash);
     if (this.#slots[at + 1] !== 0) return this.#slots[at + 1] - 1;
     if ((this.size & IN_BLOCK_MASK) === 0) {
-      this.#blocks.push(new Cells("BYTES", this.#blocks.at(-1)?.length));
+      this.#blocks.push(new Cells(VARYING, this.#blocks.at(-1)?.length));
     }
     const block = this.#blocks.at(-1)!;
     const start = block.begin(cells.endOf(index) - cells.startOf(index));

@@ -20,7 +20,7 @@ import type { TypedColumns } from "./typed_columns.ts";
 const TURN_MS = 100;
 
 export interface ReadOptions {
-  readonly latest?: string;
+  readonly latest?: readonly string[];
   readonly allowsTies: boolean;
   /** It learns which of its keys the file has. */
   readonly sample?: KeySample | null;
@@ -60,6 +60,11 @@ export class EncodedVersion implements Disposable {
       ...live && { live },
       ...hasSuccess && { hasSuccess },
     };
+  }
+
+  /** The columns that only their lengths keep out of a matrix, each with a clause that names a row. */
+  get unevenColumns(): Map<string, string> {
+    return this.#encoder.unevenColumns;
   }
 
   get layout(): RowLayout {
@@ -108,8 +113,7 @@ export class EncodedVersion implements Disposable {
   *#steps({ latest, allowsTies, sample, pageOverheadBytes }: ReadOptions): Generator<number> {
     const { table, typed } = this;
     if (latest !== undefined) {
-      const key = typed.keys.map(({ name }) => name);
-      this.kept = yield* findLatestRows(table, key, latest, allowsTies);
+      this.kept = yield* findLatestRows(table, typed.keys, latest, allowsTies);
     }
     for (const file of table.files()) {
       for (const count of this.#encoder.encode(file, this.kept)) {

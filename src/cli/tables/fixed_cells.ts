@@ -53,11 +53,9 @@ function writeSingles(rows: CellRows, cell: Cell, page: Page, start: number, end
   const { words: { i32 }, stride } = rows;
   const { buffer, byteOffset } = cells.bytes;
   const values = new Int32Array(buffer, byteOffset, cells.length >> 2);
-  // Converted values follow their lengths.
-  const shift = cells.width === 0 ? 1 : 0;
   let to = rows.first + cell.at / 4 | 0;
   let nullCount = 0;
-  if (indexes === null && shift === 0) {
+  if (indexes === null) {
     for (let i = start; i < end; i++) {
       i32[to] = values[i] === NULL_SINGLE ? NAN_SINGLE : values[i];
       to = to + stride | 0;
@@ -70,7 +68,7 @@ function writeSingles(rows: CellRows, cell: Cell, page: Page, start: number, end
       i32[to] = NULL_SINGLE;
       nullCount++;
     } else {
-      const bits = values[(index << shift) + shift];
+      const bits = values[index];
       i32[to] = bits === NULL_SINGLE ? NAN_SINGLE : bits;
     }
     to += stride;

@@ -43,9 +43,9 @@ function* hashKeysOf(
 ): Generator<RowBatch> {
   const { layout, plan, seed } = version;
   const scheme = new PageScheme(seed, plan.pageCount, plan.binBits);
-  const liveKey = new LiveKey(live, layout.keyKinds);
+  const liveKey = new LiveKey(live, layout.keyTypes);
   let text = WordBuffer.of(0);
-  let keys = new Cells("BYTES");
+  let keys = new Cells();
   for (const { bytes } of version.pages()) {
     const page = new WordBuffer(bytes);
     text = text.withCapacity(liveKey.bytesMax(1, bytes.length / 4));
@@ -54,7 +54,7 @@ function* hashKeysOf(
       if (end !== AMBIGUOUS) keys.addBytes(text.u8.subarray(0, end));
       if (keys.count < rowsMax) continue;
       yield new RowBatch(keys);
-      keys = new Cells("BYTES");
+      keys = new Cells();
     }
   }
   yield new RowBatch(keys);

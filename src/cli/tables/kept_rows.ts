@@ -1,19 +1,22 @@
 // `--latest` for a versioned table: finds the rows to keep, with one partition in memory at a time.
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { copyExactly } from "../../bytes/short_copy.ts";
+import { isVariable, RowLayout } from "../../tables/row_layout.ts";
+import { hashOf } from "../../tables/page_format.ts";
+import type { TableColumn } from "../../tables/schema.ts";
+import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
 import { Cells } from "../parquet/cells.ts";
-import { checkTies } from "../rows/key_check.ts";
+import { ColumnCursor } from "../parquet/column.ts";
+import type { ColumnView, OpenFile, ParquetDataset } from "../parquet/parquet_dataset.ts";
+import { checkTies } from "../rows/key_errors.ts";
 import { LatestRows } from "../rows/latest_rows.ts";
-import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
-import { hashOf, ValueSet } from "../rows/value_set.ts";
+import { joinedOrder, orderViews } from "../rows/row_order.ts";
+import { ValueSet } from "../rows/value_set.ts";
+import { BLOCK_ROWS_MAX, fittingCount, KeyEncoder } from "./key_encoder.ts";
 import { PARTITIONS, Shuffle } from "./shuffle.ts";
+import { storedColumn } from "./typed_columns.ts";
 
-const SLICE_BYTES = 262_144;
-/** A record has the row's number as a float64, the lengths of its key and its value, and then both. */
+/** A record has the row's number as a float64, the lengths of its key and its order, and then both. */
 const HEAD_BYTES = 16;
-const NULL_LENGTH = -1;
-/** It spreads a hash's low bits, which differ most, over those that select a partition. */
-const GOLDEN_RATIO = 0x9e3779b1;
-const SEPARATOR = 0;
 
 export class KeptRows {
   /** The number of keys that have their greatest value in several rows. */
@@ -42,79 +45,96 @@ export class KeptRows {
 /** Yields its progress from 0 to 1. Throws for a tie between files, unless `allowsTies` is set. */
 export function* findLatestRows(
   table: ParquetDataset,
-  key: readonly string[],
-  latest: string,
+  key: readonly TableColumn[],
+  latest: readonly string[],
   allowsTies: boolean,
 ): Generator<number, KeptRows> {
-  table.checkTypes(latest);
-  const createRows = (): LatestRows => new LatestRows(latest, table.typesOf(latest));
-  let rows = createRows();
+  const views = orderViews(table, latest);
+  const layout = new RowLayout({ keys: key, columns: [] });
+  const encoder = new KeyEncoder(key);
   using shuffle = new Shuffle();
-  for (const { columns, rowInTable } of table.slices([...key, latest], SLICE_BYTES, Infinity)) {
-    addRecords(shuffle, joinedKeys(columns.slice(0, -1)), columns.at(-1)!, rowInTable);
-    yield rowInTable / table.rowCount;
+  for (const file of table.files()) {
+    for (const count of shuffleFile(file, encoder, views, shuffle)) {
+      yield (file.firstRow + count) / table.rowCount;
+    }
   }
   const kept = new KeptRows(table.rowCount);
   for (let partition = 0; partition < PARTITIONS; partition++) {
     const keys = new ValueSet();
+    const rows = new LatestRows();
     for (const chunk of shuffle.chunksOf(partition)) readRecords(chunk, keys, rows);
-    const textOf = (key: number): string =>
-      new TextDecoder().decode(keys.bytesOf(key)).split("\0").slice(0, -1).join(", ");
+    const textOf = (key: number): string => layout.keyText(WordBuffer.copyOf(keys.bytesOf(key)), 0);
     if (!allowsTies) checkTies(table, rows, textOf);
     for (const row of rows.keptRows) kept.add(row);
     kept.tieCount += rows.tieCount;
-    rows = createRows();
     yield 1;
   }
   return kept;
 }
 
-/** A key with a null or a zero byte is refused later, so it must stay apart from the valid ones. */
-function joinedKeys(columns: readonly Cells[]): Cells {
-  const keys = new Cells("BYTES");
-  for (let row = 0; row < columns[0].count; row++) {
-    const bytes = columns.reduce(
-      (sum, cells) => sum + cells.endOf(row) - cells.startOf(row) + 2,
-      0,
-    );
-    let at = keys.begin(bytes);
-    for (const cells of columns) {
-      if (cells.isNull(row)) keys.bytes[at++] = SEPARATOR;
-      at = keys.copyValue(cells, row, at);
-      keys.bytes[at++] = SEPARATOR;
-    }
-    keys.finish(at);
+/** Adds a record for each row, and yields the number of those that are done. */
+function* shuffleFile(
+  file: OpenFile,
+  encoder: KeyEncoder,
+  views: readonly ColumnView[],
+  shuffle: Shuffle,
+): Generator<number> {
+  const keys = encoder.keys.map((it) =>
+    new ColumnCursor(storedColumn(it, file, null), file.handle)
+  );
+  const cursors = views.map((view) => new ColumnCursor(view(file).column, file.handle));
+  const varying = [...keys.filter((_, i) => isVariable(encoder.keys[i])), ...cursors];
+  const columns = views.map(() => new Cells());
+  for (let done = 0; done < file.rowCount;) {
+    const countMax = Math.min(BLOCK_ROWS_MAX, file.rowCount - done);
+    const count = file.read(() => fittingCount(varying, countMax));
+    const keyError = file.read(() => {
+      for (const [i, cells] of columns.entries()) {
+        cells.clear();
+        cursors[i].read(count, cells);
+      }
+      return encoder.read(keys, count);
+    });
+    if (keyError !== null) throw keyError.inFile(file.path, done);
+    addRecords(shuffle, encoder, joinedOrder(columns), file.firstRow + done);
+    done += count;
+    yield done;
   }
-  return keys;
 }
 
-function addRecords(shuffle: Shuffle, keys: Cells, values: Cells, firstRow: number): void {
-  for (let row = 0; row < keys.count; row++) {
-    const key = keys.bytesOf(row);
-    const value = values.isNull(row) ? null : values.bytesOf(row);
-    const words = Math.ceil((HEAD_BYTES + key.length + (value?.length ?? 0)) / 4);
-    const bucket = shuffle.add(Math.imul(hashOf(keys, row), GOLDEN_RATIO), words);
-    const { view, u8 } = bucket.words;
-    const at = 4 * bucket.start;
-    view.setFloat64(at, firstRow + row, true);
-    view.setInt32(at + 8, key.length, true);
-    view.setInt32(at + 12, value?.length ?? NULL_LENGTH, true);
-    u8.set(key, at + HEAD_BYTES);
-    if (value !== null) u8.set(value, at + HEAD_BYTES + key.length);
+function addRecords(shuffle: Shuffle, keys: KeyEncoder, orders: Cells, firstRow: number): void {
+  for (let row = 0; row < orders.count; row++) {
+    const keyStart = keys.starts[row];
+    const keyEnd = keys.starts[row + 1];
+    const keyBytes = 4 * (keyEnd - keyStart);
+    const orderBytes = orders.endOf(row) - orders.startOf(row);
+    const hash = hashOf(keys.words.i32, keyStart, keyEnd, 0);
+    const { words, start } = shuffle.add(hash, Math.ceil((HEAD_BYTES + keyBytes + orderBytes) / 4));
+    const at = 4 * start;
+    words.view.setFloat64(at, firstRow + row, true);
+    words.view.setInt32(at + 8, keyBytes, true);
+    words.view.setInt32(at + 12, orderBytes, true);
+    copyWords(keys.words, keyStart, keyEnd, words, start + HEAD_BYTES / 4);
+    copyExactly(
+      orders.view,
+      orders.startOf(row),
+      orderBytes,
+      words.view,
+      at + HEAD_BYTES + keyBytes,
+    );
   }
 }
 
 function readRecords(chunk: Uint8Array, keys: ValueSet, rows: LatestRows): void {
   const { view } = new WordBuffer(chunk);
-  const pair = new Cells("BYTES");
+  const pair = new Cells();
   for (let at = 4; at < chunk.length;) {
     const keyEnd = at + HEAD_BYTES + view.getInt32(at + 8, true);
-    const valueLength = view.getInt32(at + 12, true);
+    const end = keyEnd + view.getInt32(at + 12, true);
     pair.clear();
     pair.addBytes(chunk.subarray(at + HEAD_BYTES, keyEnd));
-    if (valueLength === NULL_LENGTH) pair.addNull();
-    else pair.addBytes(chunk.subarray(keyEnd, keyEnd + valueLength));
+    pair.addBytes(chunk.subarray(keyEnd, end));
     rows.add(keys.add(pair, 0), view.getFloat64(at, true), pair, 1);
-    at = 4 * Math.ceil((keyEnd + Math.max(0, valueLength)) / 4) + 4;
+    at = 4 * Math.ceil(end / 4) + 4;
   }
 }

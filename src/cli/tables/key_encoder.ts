@@ -1,18 +1,30 @@
 // Encodes the keys of consecutive rows as a table stores them.
 import { numberReader } from "../../tables/number_values.ts";
-import { INTEGER_KEY_BYTES } from "../../tables/row_layout.ts";
+import { INTEGER_KEY_BYTES, keyKindOf, writeHexKey } from "../../tables/row_layout.ts";
 import type { TableColumn } from "../../tables/schema.ts";
-import { widthOf } from "../../tables/value_type.ts";
+import { type ValueType, widthOf } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import { Cells, NULL_INDEX } from "../parquet/cells.ts";
 import type { ColumnCursor } from "../parquet/column.ts";
 
 export const BLOCK_ROWS_MAX = 4096;
+/** A block of this size stays in the processor's cache. */
+export const BLOCK_BYTES = 196_608;
+
+/** Returns how many of the next `countMax` rows make a block, given the columns of varying length. */
+export function fittingCount(cursors: readonly ColumnCursor[], countMax: number): number {
+  return cursors.reduce((count, cursor) => cursor.countWithin(count, BLOCK_BYTES), countMax);
+}
 
 /** A key that a table cannot have, in a row of the block. */
 export class KeyError extends Error {
   constructor(column: TableColumn, problem: string, readonly row: number) {
     super(`the key's column ${JSON.stringify(column.name)} ${problem}`);
+  }
+
+  /** `firstRow` is the number of the block's first row in its file. */
+  inFile(path: string, firstRow: number): Error {
+    return new Error(`${this.message} in row ${firstRow + this.row + 1} of ${path}`);
   }
 }
 
@@ -27,18 +39,26 @@ export class KeyEncoder {
 
   constructor(readonly keys: readonly TableColumn[]) {
     this.#parts = keys.map(({ type }) =>
-      type.name === "string"
-        ? new Cells("BYTES")
-        : WordBuffer.of(BLOCK_ROWS_MAX * INTEGER_KEY_BYTES)
+      keyKindOf(type) === "string" ? new Cells() : WordBuffer.of(BLOCK_ROWS_MAX * INTEGER_KEY_BYTES)
     );
-    this.#isOneInteger = keys.length === 1 && keys[0].type.name !== "string";
+    this.#isOneInteger = keys.length === 1 && keyKindOf(keys[0].type) !== "string";
     if (!this.#isOneInteger) return;
     this.words = this.#parts[0] as WordBuffer;
     for (let row = 0; row <= BLOCK_ROWS_MAX; row++) this.starts[row] = 2 * row;
   }
 
-  /** Reads the next rows. Throws a `KeyError`. */
-  read(cursors: readonly ColumnCursor[], count: number): void {
+  /** Reads the next rows, and returns the error of the first whose key is invalid. */
+  read(cursors: readonly ColumnCursor[], count: number): KeyError | null {
+    try {
+      this.#read(cursors, count);
+      return null;
+    } catch (error) {
+      if (error instanceof KeyError) return error;
+      throw error;
+    }
+  }
+
+  #read(cursors: readonly ColumnCursor[], count: number): void {
     const parts = this.#parts;
     let bytes = 4 * count;
     for (const [i, part] of parts.entries()) {
@@ -46,7 +66,8 @@ export class KeyEncoder {
         part.clear();
         cursors[i].read(count, part);
       } else readIntegers(this.keys[i], cursors[i], count, part);
-      bytes += part instanceof Cells ? part.length : count * INTEGER_KEY_BYTES;
+      // Bytes become two hex digits each.
+      bytes += part instanceof Cells ? 2 * part.length : count * INTEGER_KEY_BYTES;
     }
     if (this.#isOneInteger) return;
     this.words = this.words.withCapacity(bytes);
@@ -71,6 +92,9 @@ export class KeyEncoder {
   #addText(column: number, texts: Cells, row: number, to: number): number {
     if (texts.isNull(row)) throw new KeyError(this.keys[column], "is null", row);
     const { u8 } = this.words;
+    if (this.keys[column].type.name === "bytes") {
+      return writeHexKey(texts.bytes, texts.startOf(row), texts.endOf(row), u8, to);
+    }
     const { bytes } = texts;
     const end = texts.endOf(row);
     for (let at = texts.startOf(row); at < end; at++) {
@@ -88,7 +112,8 @@ function readIntegers(
   count: number,
   { i32, u8 }: WordBuffer,
 ): void {
-  const readNarrow = widthOf(column.type) < 8 ? numberReader(column.type, false)! : null;
+  const type: ValueType = column.type.name === "date32" ? { name: "int32" } : column.type;
+  const readNarrow = widthOf(type) < 8 ? numberReader(type, false)! : null;
   cursor.visit(count, ({ cells, indexes }, start, end, done) => {
     const { view, bytes, width } = cells;
     if (indexes === null && readNarrow === null && width === INTEGER_KEY_BYTES) {

@@ -11,7 +11,7 @@ import {
   STATUS_COLUMN,
 } from "../../tables/schema.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
-import { shown } from "../rows/key_check.ts";
+import { shown } from "../rows/key_errors.ts";
 import type { KeyEncoder } from "./key_encoder.ts";
 import type { LiveOptions } from "./live_options.ts";
 import type { TypedColumns } from "./typed_columns.ts";
@@ -67,7 +67,7 @@ export class LiveKeyCheck {
   #text: WordBuffer = WordBuffer.of(0);
 
   constructor(live: LiveColumns, readonly layout: RowLayout) {
-    this.#key = new LiveKey(live, layout.keyKinds);
+    this.#key = new LiveKey(live, layout.keyTypes);
   }
 
   check({ words, starts }: KeyEncoder, count: number): void {

@@ -3,7 +3,7 @@ import { grown } from "../../bytes/grown_array.ts";
 import type { PageDirectory } from "../../tables/page_directory.ts";
 import type { RowLayout } from "../../tables/row_layout.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
-import { REPEATED, shown } from "../rows/key_check.ts";
+import { REPEATED, shown } from "../rows/key_errors.ts";
 import type { SampledKey } from "./key_sample.ts";
 import type { Shuffle } from "./shuffle.ts";
 

@@ -1,34 +1,36 @@
 // Turns a file's columns into a table's rows, a block at a time, and counts what the schema records.
 import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { HAS_NULLS } from "../../tables/list_value.ts";
 import { hashOf } from "../../tables/page_format.ts";
 import { type Cell, isVariable, RowLayout } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX, type TableColumn } from "../../tables/schema.ts";
 import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
 import { Cells } from "../parquet/cells.ts";
 import { ColumnCursor } from "../parquet/column.ts";
-import { shown } from "../rows/key_check.ts";
+import { shown } from "../rows/key_errors.ts";
 import type { OpenFile } from "../parquet/parquet_dataset.ts";
 import { hasElement, hasValue } from "./blank_columns.ts";
 import { setNullBit, writeCells } from "./fixed_cells.ts";
 import type { KeptRows } from "./kept_rows.ts";
-import { BLOCK_ROWS_MAX, KeyEncoder, KeyError } from "./key_encoder.ts";
+import {
+  BLOCK_BYTES,
+  BLOCK_ROWS_MAX,
+  fittingCount,
+  KeyEncoder,
+  type KeyError,
+} from "./key_encoder.ts";
+import { ListLengths } from "./list_lengths.ts";
 import { LiveKeyCheck } from "./live_declaration.ts";
 import type { Shuffle } from "./shuffle.ts";
 import { storedColumn, type TypedColumns } from "./typed_columns.ts";
 
-/** A block of this size stays in the processor's cache. */
-const BLOCK_BYTES = 196_608;
 /** With fewer rows, the calls for each column of a wide table would cost more than its values. */
 const BLOCK_ROWS_MIN = 16;
-const MIXED_LENGTHS = -1;
 
 /** A column in the rows' tails, with its values in the block. */
 interface TailColumn {
   readonly cell: Cell;
   readonly values: Cells;
-  /** The length of its lists so far. */
-  length: number | null;
+  readonly lengths: ListLengths | null;
 }
 
 export class RowEncoder {
@@ -49,21 +51,25 @@ export class RowEncoder {
     this.#liveKeys = typed.live === undefined ? null : new LiveKeyCheck(typed.live, this.layout);
     this.#nullCounts = typed.columns.map(() => 0);
     this.#tailList = this.layout.cells.filter(({ column }) => isVariable(column))
-      .map((cell) => ({ cell, values: new Cells("BYTES"), length: null }));
+      .map((cell) => ({ cell, values: new Cells(), lengths: ListLengths.of(cell.column) }));
     this.#tails = new Map(this.#tailList.map((tail) => [tail.cell, tail]));
   }
 
   /** The columns, with the counts of the rows so far. */
   get columns(): TableColumn[] {
     return this.layout.cells.map((cell, i): TableColumn => {
-      const length = this.#tails.get(cell)?.length ?? MIXED_LENGTHS;
       const nullCount = this.#nullCounts[i];
       const isBlank = !this.#filled.has(cell) && nullCount < this.shuffle.rowCount;
       const column = { ...cell.column, nullCount, ...isBlank && { isBlank } };
-      if (length !== MIXED_LENGTHS) return { ...column, length };
-      const { form, ...plain } = column.type;
-      return form === "fixed" ? { ...column, type: plain } : column;
+      return this.#tails.get(cell)?.lengths?.describe(column) ?? column;
     });
+  }
+
+  get unevenColumns(): Map<string, string> {
+    return new Map(this.#tailList.flatMap(({ cell, lengths }) => {
+      const reason = lengths?.unevenness;
+      return reason ? [[cell.column.name, reason]] : [];
+    }));
   }
 
   /** Adds a file's rows to the shuffle, and yields the number of those that are done. */
@@ -78,16 +84,10 @@ export class RowEncoder {
     for (let done = 0; done < rowCount;) {
       // The last block says nothing about the lengths of the next values.
       const count = file.read(() =>
-        varying.reduce(
-          (countMax, cursor) => cursor.countWithin(countMax, BLOCK_BYTES),
-          Math.min(this.#blockRows, rowCount - done),
-        )
+        fittingCount(varying, Math.min(this.#blockRows, rowCount - done))
       );
       const keyError = file.read(() => this.#readBlock(keys, columns, count));
-      if (keyError !== null) {
-        const row = kept === null ? `row ${done + keyError.row + 1}` : "a row";
-        throw new Error(`${keyError.message} in ${row} of ${file.path}`);
-      }
+      if (keyError !== null) throw keyError.inFile(file.path, done);
       this.#liveKeys?.check(this.#keys, count);
       const bytesBefore = this.shuffle.rowBytes;
       this.#addRows(count);
@@ -99,12 +99,8 @@ export class RowEncoder {
   }
 
   #readBlock(keys: ColumnCursor[], columns: ColumnCursor[], count: number): KeyError | null {
-    try {
-      this.#keys.read(keys, count);
-    } catch (error) {
-      if (error instanceof KeyError) return error;
-      throw error;
-    }
+    const keyError = this.#keys.read(keys, count);
+    if (keyError !== null) return keyError;
     const { cells, cellWords: stride } = this.layout;
     const words = this.#cells.withCapacity(4 * stride * count);
     this.#cells = words;
@@ -126,7 +122,7 @@ export class RowEncoder {
 
   /** Returns the number of nulls. */
   #readTail(tail: TailColumn, cursor: ColumnCursor, count: number): number {
-    const { cell, values } = tail;
+    const { cell, values, lengths } = tail;
     const { element } = cell.column.type;
     let isFilled = this.#filled.has(cell);
     values.clear();
@@ -139,10 +135,7 @@ export class RowEncoder {
         continue;
       }
       isFilled ||= element === undefined || hasElement(element, values, row);
-      if (element !== undefined) {
-        const length = values.view.getUint32(values.startOf(row), true) % HAS_NULLS;
-        tail.length = (tail.length ?? length) === length ? length : MIXED_LENGTHS;
-      }
+      if (lengths?.isNew(values, row)) lengths.add(this.#keyText(row));
     }
     if (isFilled) this.#filled.add(cell);
     return nullCount;
@@ -158,7 +151,7 @@ export class RowEncoder {
       const keyEnd = starts[row + 1];
       const tailWords = hasTails ? this.#writeEnds(row) + 3 >> 2 : 0;
       const rowWords = headWords + keyEnd - keyStart + cellWords + tailWords;
-      if (4 * rowWords > ROW_BYTES_MAX) throw this.#longRowError(keyStart);
+      if (4 * rowWords > ROW_BYTES_MAX) throw this.#longRowError(row);
       const { words, start, end } = shuffle.add(hashOf(keys.i32, keyStart, keyEnd, seed), rowWords);
       const cellsAt = start + headWords + keyEnd - keyStart;
       words.i32[start] = rowWords;
@@ -191,8 +184,13 @@ export class RowEncoder {
     }
   }
 
-  #longRowError(keyStart: number): Error {
-    const key = shown(this.layout.keyText(this.#keys.words, keyStart));
-    return new Error(`the row with the key ${key} is longer than ${ROW_BYTES_MAX} bytes`);
+  #keyText(row: number): string {
+    return shown(this.layout.keyText(this.#keys.words, this.#keys.starts[row]));
+  }
+
+  #longRowError(row: number): Error {
+    return new Error(
+      `the row with the key ${this.#keyText(row)} is longer than ${ROW_BYTES_MAX} bytes`,
+    );
   }
 }

@@ -3,7 +3,7 @@ import { type Directory, encodeDirectory } from "../../tables/page_directory.ts"
 import { headerWordsOf } from "../../tables/page_format.ts";
 import { STRINGS_FORMAT } from "../../tables/stored_json.ts";
 import { pagePrefix, schemaKey } from "../../tables/table_keys.ts";
-import { Cells } from "../parquet/cells.ts";
+import { Cells, VARYING } from "../parquet/cells.ts";
 import { RowBatch } from "../rows/row_batch.ts";
 import type { RowRate } from "../rows/row_rate.ts";
 import type { EncodedVersion } from "./encoded_version.ts";
@@ -58,9 +58,9 @@ export async function* batchesOf(
   spares: Cells[],
 ): AsyncGenerator<RowBatch> {
   const createBatch = (): RowBatch => {
-    const pages = spares.pop() ?? new Cells("BYTES", 1.125 * BATCH_BYTES);
+    const pages = spares.pop() ?? new Cells(VARYING, 1.125 * BATCH_BYTES);
     pages.clear();
-    return new RowBatch(new Cells("BYTES"), [pages]);
+    return new RowBatch(new Cells(), [pages]);
   };
   let batch = createBatch();
   let rowCount = 0;

@@ -21,6 +21,7 @@ import { uploadFile } from "./file_upload.ts";
 import { withLiveColumns } from "./live_declaration.ts";
 import type { LiveOptions } from "./live_options.ts";
 import { LoadClaim } from "./load_claim.ts";
+import { withServedTypes } from "./served_types.ts";
 import { findServed, type ServedVersion } from "./served_version.ts";
 import { stringOverheadBytes, uploadStrings } from "./string_upload.ts";
 import { type ServerOptions, TableClient } from "./table_client.ts";
@@ -33,7 +34,7 @@ const STRING_VERSIONS_MAX = 2;
 export interface LoadOptions extends ServerOptions, LiveOptions, CheckOptions {
   readonly key?: readonly string[];
   readonly columns?: readonly string[];
-  readonly latest?: string;
+  readonly latest?: readonly string[];
   readonly rate?: number;
   /** In seconds. */
   readonly maxAge?: number;
@@ -52,13 +53,16 @@ export async function loadTable(
   using tree = await openTree(path, line);
   const table = new ParquetDataset(path, output.warn, options.key, tree);
   if (options.key === undefined) throw missingKeyError(table, (column) => column);
-  const typed = withLiveColumns(typedColumns(table, options.key, options.columns), options);
+  const own = withLiveColumns(typedColumns(table, options.key, options.columns), options);
   using client = await TableClient.connect(options);
   await using claim = new LoadClaim(client, name, randomId());
   await claim.take();
   const manifest = await client.manifest(name);
   const inFile = hasFiles(manifest);
   const served = await findServed(client, name, claim.id);
+  // `--force` does not ask for other types, because a job may pass it every night.
+  const former = options.allow?.includes("types") ? undefined : served?.schema;
+  const typed = await withServedTypes(own, table, former, claim.signal);
   const ordered = served === null ? typed : inServedOrder(typed, table, options, served.schema);
   using version = new EncodedVersion(table, ordered, claim.id, line);
   claim.progress = () => version.progress;
@@ -176,6 +180,9 @@ function describe(version: EncodedVersion, bytes: number, served: ServedVersion 
       ? sizeOf({ rowCount, bytes })
       : `${sizeOf({ rowCount, bytes })} (version ${served.number}: ${sizeOf(served)})`,
     ...columnLines(names.map((it) => [it, compared(texts.get(it) ?? "dropped", old.get(it))])),
+    ...[...version.unevenColumns].map(([name, reason]) =>
+      `a matrix cannot take ${JSON.stringify(name)}: ${reason}`
+    ),
   ];
   return kept === null
     ? lines

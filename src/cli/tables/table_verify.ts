@@ -21,12 +21,13 @@ import { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { EncodedVersion } from "./encoded_version.ts";
 import { describeHiddenRows } from "./hidden_rows.ts";
 import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { withServedTypes } from "./served_types.ts";
 import { batchesOf } from "./string_upload.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
 import { openVersionFile } from "./version_file.ts";
 
 export interface VerifyOptions extends ServerOptions {
-  readonly latest?: string;
+  readonly latest?: readonly string[];
   readonly version?: number;
 }
 
@@ -89,7 +90,7 @@ async function verifyVersion(
   const { schema, seed, directory } = pages;
   const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
   const table = new ParquetDataset(path, output.warn, key, tree);
-  const typed = typedColumns(table, key, columns);
+  const typed = await withServedTypes(typedColumns(table, key, columns), table, schema);
   checkTypes(typed, schema, path);
   using version = new EncodedVersion(table, typed, seed, line);
   await version.read({ ...options, allowsTies: true });

@@ -2,27 +2,26 @@
 import {
   COLUMNS_MAX,
   isKeyType,
+  isTableType,
   KEY_COLUMNS_MAX,
   type LiveColumns,
+  NESTED_FIELDS_MAX,
+  nestedFieldCount,
+  ROW_BYTES_MAX,
   STATUS_COLUMN,
   type TableColumn,
 } from "../../tables/schema.ts";
-import { typeText, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
-import type { Cells } from "../parquet/cells.ts";
-import {
-  type Column,
-  constantColumn,
-  ONLY_NULLS,
-  type Page,
-  rowCountOf,
-} from "../parquet/column.ts";
+import { isDate, isDecimal, partsOf, type ValueType, withParts } from "../../tables/value_type.ts";
+import { readAs } from "../parquet/cell_conversion.ts";
+import { type Column, type ColumnType, type Page, rowCountOf } from "../parquet/column.ts";
+import type { OpenFile, ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { chosenColumns, namedColumns, refuseTypes } from "../rows/column_choice.ts";
-import { keyTypeError } from "../rows/key_check.ts";
-import { hasValues, type OpenFile, type ParquetDataset } from "../parquet/parquet_dataset.ts";
-import { convertedCells } from "./cell_conversion.ts";
-import type { KeptRows } from "./kept_rows.ts";
-import { ListBuilder } from "./list_builder.ts";
-import { commonType, tableTypeOf } from "./table_types.ts";
+import { keyTypeError } from "../rows/key_errors.ts";
+
+/** The rows of a table that a load takes, by their numbers. */
+export interface RowChoice {
+  has(row: number): boolean;
+}
 
 export interface TypedColumns {
   readonly keys: readonly TableColumn[];
@@ -37,14 +36,10 @@ export function typedColumns(
   selected?: readonly string[],
 ): TypedColumns {
   const keyNames = namedColumns(table, key);
-  for (const name of keyNames) {
-    const refused = table.allUsesOf(name).map(({ type }) => type)
-      .find((type) => type.kind !== "null" && !isKeyType(tableTypeOf(type) ?? { name: "null" }));
-    if (refused !== undefined) throw keyTypeError(name, refused);
-  }
+  const keys = keyNames.map((name) => ({ name, type: keyTypeOf(table, name), nullCount: 0 }));
   const others = selected && namedColumns(table, selected).filter((it) => !keyNames.includes(it));
   const names = chosenColumns(table, keyNames, others);
-  refuseTypes(table, names, (type) => tableTypeOf(type) === null);
+  refuseTypes(table, names, isTableType);
   if ([...keyNames, ...names].includes(STATUS_COLUMN)) {
     throw new Error(`the column name ${STATUS_COLUMN} is reserved for replies: rename the column`);
   }
@@ -53,72 +48,44 @@ export function typedColumns(
       `a table has at most ${COLUMNS_MAX} columns, and ${KEY_COLUMNS_MAX} more in its key`,
     );
   }
-  const columnOf = (name: string): TableColumn => ({
-    name,
-    type: typeOf(table, name),
-    nullCount: 0,
-  });
-  const keys = keyNames.map(columnOf)
-    .map((it): TableColumn => isKeyType(it.type) ? it : { ...it, type: { name: "string" } });
-  return { keys, columns: names.map(columnOf) };
+  const columns = names.map((name) => ({ name, type: stored(table.typeOf(name)), nullCount: 0 }));
+  if (nestedFieldCount(columns) > NESTED_FIELDS_MAX) {
+    throw new Error(
+      `a table's nested columns have at most ${NESTED_FIELDS_MAX} fields: select fewer with --columns`,
+    );
+  }
+  return { keys, columns };
 }
 
-function typeOf(table: ParquetDataset, name: string): ValueType {
-  const uses = table.allUsesOf(name);
-  let common: ValueType = { name: "null" };
-  for (const { type, path } of uses) {
-    const own = tableTypeOf(type)!;
-    const next = commonType(common, own);
-    if (next === null) {
-      throw new Error(
-        `the column ${JSON.stringify(name)} has the type ${typeText(common)} in ${uses[0].path}, ` +
-          `but ${typeText(own)} in ${path}: convert it to one type`,
-      );
-    }
-    common = next;
-  }
-  return common;
+/** Snowflake's integers are decimals. A column of only nulls has a type only in an empty table. */
+function keyTypeOf(table: ParquetDataset, name: string): ValueType {
+  const asKey = (type: ColumnType): ValueType => {
+    if (isDecimal(type) && type.digits === 0) return { name: "int64" };
+    if (type.name === "null") return { name: "string" };
+    return isDate(type) ? { name: "date32" } : stored(type);
+  };
+  const refused = table.typesOf(name).find((type) => type.unsupported || !isKeyType(asKey(type)));
+  if (refused !== undefined) throw keyTypeError(name, refused);
+  return asKey(table.typeOf(name));
+}
+
+/** Leaves out what only the reader needs. */
+function stored({ isInferred: _, ...type }: ColumnType): ValueType {
+  return withParts(type, partsOf(type).map(stored));
 }
 
 /** Returns a column of one file whose cells start with the stored bytes of its values. */
 export function storedColumn(
   { name, type }: TableColumn,
   file: OpenFile,
-  kept: KeptRows | null,
+  kept: RowChoice | null,
 ): Column {
-  const column = file.columns.get(name);
-  if (column === undefined || !hasValues(column)) return constantColumn(name, ONLY_NULLS, null);
-  const values = type.element ?? type;
-  const own = tableTypeOf(column.type.element ?? column.type)!;
-  const width = widthOf(values);
-  const isSame = own.name === values.name && own.digits === values.digits;
-  const keepsIntegers = isSame && column.integerBytes === Math.max(4, width) &&
-    !/^float|^null/.test(own.name);
-  const isStored = keepsIntegers || width === VARIABLE || own.name === "null" ||
-    isSame && /^float(?:32|64)/.test(own.name);
-  const convert = isStored ? (cells: Cells) => cells : converter(values);
-  function* pages(handle: Deno.FsFile): Generator<Page> {
-    if (type.element !== undefined) {
-      return yield* column!.pages(handle, { keepsIntegers, list: new ListBuilder(width, convert) });
-    }
-    for (const { cells, indexes } of column!.pages(handle, { keepsIntegers })) {
-      yield { cells: convert(cells), indexes };
-    }
-  }
-  return {
-    name,
-    type: column.type,
-    pages: (handle) => kept ? keptPages(pages(handle), kept, file.firstRow) : pages(handle),
-  };
+  const column = readAs(file.column(name), { type, bytesMax: ROW_BYTES_MAX });
+  if (kept === null) return column;
+  return { ...column, pages: (handle) => keptPages(column.pages(handle), kept, file.firstRow) };
 }
 
-/** Many pages may share the cells of a dictionary. */
-function converter(type: ValueType): (cells: Cells) => Cells {
-  const converted = new WeakMap<Cells, Cells>();
-  return (cells) => converted.getOrInsertComputed(cells, () => convertedCells(cells, type));
-}
-
-function* keptPages(pages: Iterable<Page>, kept: KeptRows, firstRow: number): Generator<Page> {
+function* keptPages(pages: Iterable<Page>, kept: RowChoice, firstRow: number): Generator<Page> {
   let row = firstRow;
   for (const page of pages) {
     const indexes = new Int32Array(rowCountOf(page));

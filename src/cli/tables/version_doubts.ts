@@ -1,22 +1,20 @@
 // The differences from the served version that suggest a fault in the job that wrote a file.
 import { replyColumns, templateText } from "../../tables/live_columns.ts";
-import { keyKindOf } from "../../tables/row_layout.ts";
+import { isTimeKey, keyKindOf } from "../../tables/row_layout.ts";
 import { hasSameType, type Schema, type TableColumn } from "../../tables/schema.ts";
-import { typeText } from "../../tables/value_type.ts";
+import { typeText, type ValueType } from "../../tables/value_type.ts";
 import type { Check } from "../rows/allowed_checks.ts";
-import { shown } from "../rows/key_check.ts";
+import { shown } from "../rows/key_errors.ts";
 import { missingPartsOf } from "../sources/listed_parts.ts";
+import { holdsAll } from "../parquet/common_type.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { ServedVersion } from "./served_version.ts";
-import { holdsAll } from "./table_types.ts";
 
 const LOST_ROWS_SHARE_MAX = 0.1;
 const LOST_KEYS_SHARE_MAX = 0.5;
 const NULL_SHARE_RISE_MAX = 0.5;
 /** The shares of keys and nulls may swing freely in a table with fewer served rows. */
 const SHARE_ROWS_MIN = 1000;
-/** A key with such a column may be new every night. */
-const TIME_TYPES: readonly string[] = ["date32", "date64", "timestamp"];
 
 export interface Doubt {
   readonly check: Check;
@@ -30,6 +28,7 @@ interface NewVersion {
   readonly table: ParquetDataset;
   readonly schema: Schema;
   readonly rowCount: number;
+  readonly unevenColumns: ReadonlyMap<string, string>;
 }
 
 export function doubtsAbout(next: NewVersion, served: ServedVersion | null): Doubt[] {
@@ -55,12 +54,13 @@ export function doubtsAbout(next: NewVersion, served: ServedVersion | null): Dou
 
 function* keyDoubts(next: Schema, { schema, rowCount, sample }: ServedVersion): Generator<Doubt> {
   const [key, oldKey] = [next, schema].map(({ keys }) =>
-    keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyKindOf(type)})`).join(", ")
+    keys.map(({ name, type }) => `${JSON.stringify(name)} (${keyFormOf(type)})`).join(", ")
   );
   if (key !== oldKey) {
     return yield { check: "key-columns", text: `its key is ${key} instead of ${oldKey}` };
   }
-  const hasTime = schema.keys.some(({ type }) => TIME_TYPES.includes(type.name));
+  // A key with a date or a timestamp may be new every night.
+  const hasTime = schema.keys.some(({ type }) => isTimeKey(type));
   if (sample === null || hasTime || rowCount < SHARE_ROWS_MIN) return;
   if (sample.lostShare <= LOST_KEYS_SHARE_MAX) return;
   yield {
@@ -104,9 +104,15 @@ function* columnDoubts(next: NewVersion, served: ServedVersion): Generator<Doubt
     }
     if (!holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length) {
       const text = `its column ${name} is ${textOf(column)} instead of ${textOf(old)}`;
-      yield { check: "types", text };
+      const reason = next.unevenColumns.get(old.name);
+      yield { check: "types", text, ...reason && { example: ` (${reason})` } };
     }
   }
+}
+
+/** Keys of one form take the same IDs. */
+function keyFormOf(type: ValueType): string {
+  return isTimeKey(type) || type.name === "bytes" ? typeText(type) : keyKindOf(type);
 }
 
 function* liveDoubts(next: Schema, served: Schema): Generator<Doubt> {

@@ -1,9 +1,9 @@
 // Turns gathered rows into a record batch of Arrow, column by column.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { damagedList, ListValue } from "../../tables/list_value.ts";
 import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
-import { type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { isScalar, VARIABLE, widthOf } from "../../tables/value_type.ts";
 import { copyStrided, WordBuffer } from "../../tables/word_buffer.ts";
+import { ArrowArray, type BatchBody, offsetWordsOf } from "./arrow_array.ts";
 import { type BatchTemplate, PAIR_WORDS } from "./arrow_messages.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { SelectedColumn, Selection } from "./selection.ts";
@@ -11,23 +11,18 @@ import type { SelectedColumn, Selection } from "./selection.ts";
 /** The padding of a column's buffers, and the offsets after their last rows. */
 const COLUMN_SLACK_BYTES = 64;
 const OFFSET_BYTES_MAX = 8;
-/** The most that a stored byte of a list becomes, with a null bit and with a longer offset. */
-const FIXED_LIST_FACTOR = 1.125;
-const VARIABLE_LIST_FACTOR = 2.125;
 const NO_BYTES = WordBuffer.of(0);
-const list = new ListValue();
 
 /** A batch's offsets are signed 32-bit integers. */
 export const BATCH_BYTES_MAX: number = 2 ** 31 - 2 ** 20;
 
-export class ArrowBatch {
+export class ArrowBatch implements BatchBody {
   readonly #template: BatchTemplate;
-  /** The bounds on a batch's bytes: in all, for each row, and for each byte of the heap. */
+  /** The bounds on a batch's bytes: in all, and for each row. */
   readonly #fixedBytes: number;
   readonly rowBytes: number = 2;
-  readonly #valueFactor: number = 1;
-  /** The columns whose lists take room even if they are null, and that room. */
-  readonly #fixedLists: [SelectedColumn, number][] = [];
+  /** The columns of lists, structs and maps. */
+  readonly #arrays = new Map<SelectedColumn, ArrowArray>();
   /** The batch that is being written. Its body and its end are offsets in bytes. */
   #out: WordBuffer = NO_BYTES;
   #body: number = 0;
@@ -40,22 +35,25 @@ export class ArrowBatch {
     this.#template = template;
     this.#fixedBytes = template.words.byteLength + (columns.length + 1) * COLUMN_SLACK_BYTES;
     for (const selected of columns) {
-      const { type, length = 0 } = selected.column;
-      this.rowBytes += 1 / 8 + slotBytesOf(type);
-      if (type.element === undefined) continue;
-      const factor = widthOf(type.element) === VARIABLE ? VARIABLE_LIST_FACTOR : FIXED_LIST_FACTOR;
-      this.#valueFactor = Math.max(this.#valueFactor, factor);
-      if (type.form !== "fixed") continue;
-      this.#fixedLists.push([selected, length * (1 / 8 + slotBytesOf(type.element))]);
+      const { type, length } = selected.column;
+      this.rowBytes += 1 / 8 + (widthOf(type) === VARIABLE ? OFFSET_BYTES_MAX : widthOf(type));
+      if (!isScalar(type)) this.#arrays.set(selected, new ArrowArray(type, "field", length));
     }
   }
 
-  /** Returns an upper bound on the batch's length. */
+  /** Returns an upper bound on the batch's length. It must precede `write()`, with the same rows. */
   bytesMax(rows: GatheredRows): number {
-    let bytes = this.#fixedBytes + rows.count * this.rowBytes +
-      rows.valueBytes * this.#valueFactor;
-    for (const [selected, listBytes] of this.#fixedLists) {
-      for (let row = 0; row < rows.count; row++) if (rows.isNull(row, selected)) bytes += listBytes;
+    let bytes = this.#fixedBytes + rows.count * this.rowBytes + rows.valueBytes;
+    for (const [selected, array] of this.#arrays) {
+      array.clear();
+      for (let row = 0; row < rows.count; row++) {
+        if (rows.isNull(row, selected)) continue;
+        const start = rows.startOf(row, selected);
+        const end = rows.endOf(row, selected);
+        array.measure(rows.heap.view, start, end);
+        bytes -= end - start;
+      }
+      bytes += array.bytesFor(rows.count);
     }
     return Math.ceil(bytes);
   }
@@ -71,23 +69,23 @@ export class ArrowBatch {
     this.#buffer = buffersAt;
     out.i32.set(words);
     for (const selected of rows.selection.columns) this.#addColumn(rows, selected);
-    this.#addNode(count, 0);
-    this.#addBuffer(0);
-    rows.copyStatuses(out.u8, this.#addBuffer(count));
+    this.addNode(count, 0);
+    this.addBuffer(0);
+    rows.copyStatuses(out.u8, this.addBuffer(count));
     out.i32[rowCountAt] = count;
     out.i32[bodyBytesAt] = this.#end - this.#body;
     this.#out = NO_BYTES;
     return this.#end;
   }
 
-  #addNode(length: number, nullCount: number): void {
+  addNode(length: number, nullCount: number): void {
     this.#out.i32[this.#node] = length;
     this.#out.i32[this.#node + 2] = nullCount;
     this.#node += PAIR_WORDS;
   }
 
   /** Takes the next bytes of the body as a buffer, and returns their offset. */
-  #addBuffer(bytes: number): number {
+  addBuffer(bytes: number): number {
     const start = this.#end;
     this.#out.i32[this.#buffer] = start - this.#body;
     this.#out.i32[this.#buffer + 2] = bytes;
@@ -99,24 +97,24 @@ export class ArrowBatch {
   #addColumn(rows: GatheredRows, selected: SelectedColumn): void {
     const { type, nullCount: storedNullCount } = selected.column;
     const { count } = rows;
-    if (type.name === "null") return this.#addNode(count, count);
+    if (type.name === "null") return this.addNode(count, count);
+    if (!isScalar(type)) return this.#addArray(rows, selected);
     const mayHaveNulls = storedNullCount > 0 || rows.foundCount < count;
-    const bitmap = this.#addBuffer(mayHaveNulls ? count + 7 >> 3 : 0);
-    this.#addNode(count, mayHaveNulls ? markValid(rows, selected, this.#out.i32, bitmap / 4) : 0);
+    const bitmap = this.addBuffer(mayHaveNulls ? count + 7 >> 3 : 0);
+    this.addNode(count, mayHaveNulls ? markValid(rows, selected, this.#out.i32, bitmap / 4) : 0);
     const width = widthOf(type);
-    if (type.name === "list") this.#addLists(rows, selected);
-    else if (width === VARIABLE) this.#addTexts(rows, selected);
+    if (width === VARIABLE) this.#addTexts(rows, selected);
     else if (type.name === "bool") {
-      const bits = this.#addBuffer(count + 7 >> 3) / 4;
+      const bits = this.addBuffer(count + 7 >> 3) / 4;
       packBits(rows, selected.at >> 2, 1 << 8 * (selected.at & 3), 0, this.#out.i32, bits);
-    } else copyCells(rows, selected.at, width, this.#out, this.#addBuffer(count * width));
+    } else copyCells(rows, selected.at, width, this.#out, this.addBuffer(count * width));
   }
 
   #addTexts(rows: GatheredRows, selected: SelectedColumn): void {
     const { heap, count } = rows;
     const out = this.#out;
     const step = offsetWordsOf(selected.column.type);
-    let offset = this.#addBuffer(4 * step * (count + 1)) / 4;
+    let offset = this.addBuffer(4 * step * (count + 1)) / 4;
     const first = this.#end;
     let at = first;
     for (let row = 0; row < count; row++) {
@@ -124,99 +122,20 @@ export class ArrowBatch {
       offset = offset + step | 0;
       out.i32[offset] = at - first;
     }
-    this.#endValues(at);
+    // `copyBytes()` may have spoilt the bytes after the last value.
+    out.view.setInt32(at, 0);
+    this.addBuffer(at - first);
   }
 
-  /** Ends a buffer that was written ahead. `copyBytes()` may have spoilt the bytes after it. */
-  #endValues(end: number): void {
-    this.#out.view.setInt32(end, 0);
-    this.#addBuffer(end - this.#end);
-  }
-
-  #addLists(rows: GatheredRows, selected: SelectedColumn): void {
-    const { i32 } = this.#out;
-    const { type, length = 0 } = selected.column;
-    const element = type.element!;
-    const isFixed = type.form === "fixed";
-    const step = offsetWordsOf(type);
-    const offsets = isFixed ? 0 : this.#addBuffer(4 * step * (rows.count + 1)) / 4;
-    let count = 0;
-    let hasNulls = false;
+  #addArray(rows: GatheredRows, selected: SelectedColumn): void {
+    const array = this.#arrays.get(selected)!;
+    array.place(this, this.#out);
     for (let row = 0; row < rows.count; row++) {
-      const isList = openList(rows, row, selected);
-      if (isList && isFixed && list.count !== length) throw damagedList();
-      count += isFixed ? length : isList ? list.count : 0;
-      hasNulls ||= isList && list.hasNulls;
-      if (!isFixed) i32[offsets + step * (row + 1)] = count;
+      if (rows.isNull(row, selected)) continue;
+      array.write(row, rows.heap, rows.startOf(row, selected), rows.endOf(row, selected));
     }
-    if (element.name === "null") this.#addNode(count, count);
-    else this.#addElements(rows, selected, count, hasNulls);
+    array.finish();
   }
-
-  /** The elements of a null list of a fixed length are zeros or empty, and no nulls. */
-  #addElements(
-    rows: GatheredRows,
-    selected: SelectedColumn,
-    count: number,
-    hasNulls: boolean,
-  ): void {
-    const out = this.#out;
-    const { type, length = 0 } = selected.column;
-    const element = type.element!;
-    const width = widthOf(element);
-    const isBool = element.name === "bool";
-    const step = offsetWordsOf(element);
-    const bitmapBytes = hasNulls ? count + 7 >> 3 : 0;
-    const bitmap = this.#addBuffer(bitmapBytes);
-    const offsets = width === VARIABLE ? this.#addBuffer(4 * step * (count + 1)) / 4 : 0;
-    const first = this.#end;
-    const skippedCount = type.form === "fixed" ? length : 0;
-    out.u8.fill(0xff, bitmap, bitmap + bitmapBytes);
-    let nullCount = 0;
-    let index = 0;
-    let at = first;
-    for (let row = 0; row < rows.count; row++) {
-      const isList = openList(rows, row, selected);
-      const elementCount = isList ? list.count : skippedCount;
-      for (let i = 0; isList && list.hasNulls && i < elementCount; i++) {
-        if (!list.isNull(i)) continue;
-        out.u8[bitmap + (index + i >> 3)] &= ~(1 << (index + i & 7));
-        nullCount++;
-      }
-      for (let i = 0; width === VARIABLE && i < elementCount; i++) {
-        const bytes = isList ? list.startOf(i + 1) - list.valuesStart : 0;
-        out.i32[offsets + step * (index + i + 1)] = at - first + bytes;
-      }
-      for (let i = 0; isBool && isList && i < elementCount; i++) {
-        out.u8[first + (index + i >> 3)] |= (rows.heap.u8[list.valuesStart + i] & 1) <<
-          (index + i & 7);
-      }
-      index += elementCount;
-      if (isBool) at = first + (index + 7 >> 3);
-      else if (isList) at = copyBytes(rows.heap, list.valuesStart, list.valuesEnd, out, at);
-      else if (width !== VARIABLE) at += elementCount * width;
-      if (!isBool) out.view.setInt32(at, 0);
-    }
-    this.#addNode(count, nullCount);
-    this.#endValues(at);
-  }
-}
-
-/** The bytes that a value takes in its own buffer, or in that of the offsets. */
-function slotBytesOf(type: ValueType): number {
-  return widthOf(type) === VARIABLE ? OFFSET_BYTES_MAX : widthOf(type);
-}
-
-function offsetWordsOf({ form }: ValueType): number {
-  return form === "large" ? 2 : 1;
-}
-
-/** Opens a row's list in `list`. Returns false if it is null. */
-function openList(rows: GatheredRows, row: number, selected: SelectedColumn): boolean {
-  if (rows.isNull(row, selected)) return false;
-  const width = widthOf(selected.column.type.element!);
-  list.open(rows.heap.view, rows.startOf(row, selected), rows.endOf(row, selected), width);
-  return true;
 }
 
 /** Returns the end of the copy, after which it may change up to three bytes. */

@@ -34,7 +34,9 @@ const TYPE = {
   time: 9,
   timestamp: 10,
   list: 12,
+  struct: 13,
   fixedList: 16,
+  map: 17,
   duration: 18,
   largeBytes: 19,
   largeString: 20,
@@ -69,7 +71,7 @@ export function schemaMessage(
 
 export function batchTemplate(fields: readonly ArrowField[]): BatchTemplate {
   const writer = new FlatWriter(PREFIX_WORDS);
-  const types = fields.flatMap(({ type }) => type.element ? [type, type.element] : [type]);
+  const types = fields.flatMap(typesIn);
   const bufferCount = types.reduce((sum, type) => sum + bufferCountOf(type), 0);
   let batch = 0;
   let nodes = 0;
@@ -95,9 +97,21 @@ export function batchTemplate(fields: readonly ArrowField[]): BatchTemplate {
   };
 }
 
+/** Returns the children of a field in Arrow, where a map is a list of structs. */
+export function childrenOf({ name, element, fields = [] }: ValueType): readonly ArrowField[] {
+  if (element !== undefined) return [{ name: "item", type: element }];
+  if (name !== "map") return fields;
+  return [{ name: "entries", type: { name: "struct", fields, isRequired: true } }];
+}
+
+function typesIn({ type }: ArrowField): ValueType[] {
+  return [type, ...childrenOf(type).flatMap(typesIn)];
+}
+
 function bufferCountOf(type: ValueType): number {
   if (type.name === "null") return 0;
-  if (type.name === "list") return type.form === "fixed" ? 1 : 2;
+  if (type.name === "struct" || type.form === "fixed") return 1;
+  if (type.name === "list" || type.name === "map") return 2;
   return widthOf(type) === VARIABLE ? 3 : 2;
 }
 
@@ -110,10 +124,9 @@ function writeMessage(writer: FlatWriter, headerType: number, header: () => numb
 }
 
 function writeField(writer: FlatWriter, field: ArrowField): number {
-  const { element } = field.type;
   const [typeId, ...details] = typeOf(writer, field);
-  const children = element ? [() => writeField(writer, { name: "item", type: element })] : [];
-  const isNullable = 1;
+  const children = childrenOf(field.type).map((child) => () => writeField(writer, child));
+  const isNullable = field.type.isRequired ? 0 : 1;
   return writer.table([
     () => writer.text(field.name),
     isNullable,
@@ -148,8 +161,11 @@ function typeOf(writer: FlatWriter, { type, length }: ArrowField): [number, ...F
     case "bytes":
       return [form === "large" ? TYPE.largeBytes : TYPE.bytes];
     case "list":
-      if (form === "fixed") return [TYPE.fixedList, length!];
+      if (form === "fixed") return [TYPE.fixedList, type.size ?? length!];
       return [form === "large" ? TYPE.largeList : TYPE.list];
+    case "struct":
+    case "map":
+      return [TYPE[name]];
     default:
       return [name === "bool" ? TYPE.bool : TYPE.null];
   }

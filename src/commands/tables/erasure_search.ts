@@ -3,6 +3,7 @@ import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { ErasedRow } from "../../tables/erasure_log.ts";
 import type { Manifest, Version } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
+import type { ValueType } from "../../tables/value_type.ts";
 import { FOUND } from "../context/matrix_reply.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import type { Services } from "../services.ts";
@@ -73,7 +74,7 @@ export class ErasureSearch {
       try {
         const open = yield* this.#open(version);
         if (hasSameKey(open.schema, model.schema)) {
-          found.push({ version, open, rows: yield* this.#findIn(open, first, end, fail) });
+          found.push({ version, open, rows: yield* this.#findAll(open, model, first, end, fail) });
         } else skipped.push(skippedText(version, open.schema));
       } catch (error) {
         fail(error);
@@ -86,8 +87,8 @@ export class ErasureSearch {
     return openFileVersion(this.services, this.name, version, this.mayWait);
   }
 
-  #idsOf(open: FileVersion): IdReader {
-    return new IdReader({ args: this.args, first: FIRST_ID, packedCount: null }, open);
+  #idsOf(open: FileVersion, types?: readonly ValueType[]): IdReader {
+    return new IdReader({ args: this.args, first: FIRST_ID, packedCount: null }, open, types);
   }
 
   /** Reads all IDs, so that a wrong one throws before a row is erased. */
@@ -112,15 +113,33 @@ export class ErasureSearch {
     return end;
   }
 
+  /** A version that has the model's UUIDs as plain strings may have them in either case. */
+  *#findAll(
+    open: FileVersion,
+    model: FileVersion,
+    first: number,
+    end: number,
+    fail: (error: unknown) => void,
+  ): WaitingWork<FoundRow[]> {
+    const own = open.layout.keyTypes;
+    const asTyped = yield* this.#findIn(open, this.#idsOf(open), first, end, fail);
+    const types = model.layout.keyTypes.map((type, i) =>
+      type.form === "uuid" && own[i].name === "string" && own[i].form !== "uuid" ? type : own[i]
+    );
+    if (types.every((type, i) => type === own[i])) return asTyped;
+    const folded = yield* this.#findIn(open, this.#idsOf(open, types), first, end, fail);
+    return [...asTyped, ...folded].sort((a, b) => a.index - b.index);
+  }
+
   /** After a step has failed, it takes its IDs one by one, so that a bad page spares the others. */
   *#findIn(
     open: FileVersion,
+    ids: IdReader,
     first: number,
     end: number,
     fail: (error: unknown) => void,
   ): WaitingWork<FoundRow[]> {
     const keys = this.#keys;
-    const ids = this.#idsOf(open);
     const found: FoundRow[] = [];
     const nullable = new NullableColumns(open);
     let singleUntil = first;

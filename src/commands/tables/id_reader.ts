@@ -3,15 +3,25 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { extendHash, hashOf } from "../../tables/page_format.ts";
-import { INTEGER_KEY_BYTES, type KeyKind, NO_TEXT } from "../../tables/row_layout.ts";
+import {
+  INTEGER_KEY_BYTES,
+  isTimeKey,
+  type KeyKind,
+  NO_TEXT,
+  writeHexKey,
+} from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
+import { parseTime, timeText } from "../../tables/value_text.ts";
+import { typeText, type ValueType } from "../../tables/value_type.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import { type KeyWords, STEP_BYTES, STEP_ROWS_MAX } from "./key_words.ts";
 import type { ReadableVersion } from "./row_reading.ts";
 
 const NO_ZERO = -1;
 const SHOWN_ID_BYTES_MAX = 64;
+/** In a buffer of PACKED, each value of bytes follows its length. */
+const LENGTH_BYTES = 4;
 const hashes = new Int32Array(STEP_ROWS_MAX);
 
 /** Where a call has its IDs. */
@@ -30,18 +40,27 @@ export class IdReader {
   readonly count: number;
   readonly #ids: IdArguments;
   readonly #version: ReadableVersion;
+  readonly #types: readonly ValueType[];
   readonly #kinds: readonly KeyKind[];
   /** The number of the next ID, and under PACKED the offset of its value in each buffer. */
   #next: number = 0;
   readonly #offsets: number[];
 
-  /** Throws if the arguments do not fit the key. A later error shows when its ID is read. */
-  constructor(ids: IdArguments, version: ReadableVersion) {
+  /**
+   * Throws if the arguments do not fit the key. A later error shows when its ID is read. `types` must be
+   * stored as those of the version's key are.
+   */
+  constructor(
+    ids: IdArguments,
+    version: ReadableVersion,
+    types: readonly ValueType[] = version.layout.keyTypes,
+  ) {
     const kinds = version.layout.keyKinds;
     const { args, first, packedCount } = ids;
     const wordCount = args.count - first;
     this.#ids = ids;
     this.#version = version;
+    this.#types = types;
     this.#kinds = kinds;
     this.#offsets = kinds.map((_, i) => args.offsets[first + i]);
     this.count = packedCount ?? wordCount / kinds.length;
@@ -86,8 +105,9 @@ export class IdReader {
     const isPacked = this.#ids.packedCount !== null;
     keys.count = 0;
     if (isPacked && kinds.length === 1) {
-      if (kinds[0] === "string") this.#readShortTexts(keys, count);
-      else this.#readIntegers(keys, count);
+      const { name, form } = this.#types[0];
+      if (kinds[0] !== "string") this.#readIntegers(keys, count);
+      else if (name === "string") this.#readShortTexts(keys, count, form === "uuid");
     }
     this.#readOthers(keys, count);
     this.#next += keys.count;
@@ -111,7 +131,7 @@ export class IdReader {
   }
 
   /** Seeks the ends of strings, copies and hashes them in one pass. */
-  #readShortTexts(keys: KeyWords, countMax: number): void {
+  #readShortTexts(keys: KeyWords, countMax: number, isUuid: boolean): void {
     const { view } = this.#ids.args;
     const { starts, words: { i32 } } = keys;
     const { seed } = this.#version;
@@ -122,7 +142,7 @@ export class IdReader {
     let row = 0;
     let at = next;
     for (let to = 0; at < end && to < wordsMax; to = to + 1 | 0) {
-      const word = view.getInt32(at, true);
+      const word = isUuid ? inLowerCase(view.getInt32(at, true)) : view.getInt32(at, true);
       const marks = zeroMarksOf(word);
       if (marks === 0) {
         i32[to] = word;
@@ -152,7 +172,10 @@ export class IdReader {
     let row = keys.count;
     for (let to = 4 * starts[row]; row < countMax && to < STEP_BYTES; row++) {
       for (let i = 0; i < this.#kinds.length; i++) {
+        const start = to;
         to = isPacked ? this.#addPacked(keys, i, to) : this.#addWord(keys, row, i, to);
+        if (this.#types[i].form !== "uuid") continue;
+        for (let at = start; at < to; at++) keys.words.u8[at] = inLowerCase(keys.words.u8[at]);
       }
       keys.words.view.setInt32(to, 0);
       to = to + 3 & ~3;
@@ -165,6 +188,13 @@ export class IdReader {
   #addPacked(keys: KeyWords, column: number, to: number): number {
     const { view } = this.#ids.args;
     const start = this.#offsets[column];
+    if (this.#types[column].name === "bytes") {
+      const first = start + LENGTH_BYTES;
+      const end = first > this.#endOf(column) ? first : first + view.getUint32(start, true);
+      if (end > this.#endOf(column)) throw this.#bufferError(column);
+      this.#offsets[column] = end;
+      return this.#addBytes(keys, first, end, to);
+    }
     if (this.#kinds[column] === "string") {
       const end = zeroAt(view, start, this.#endOf(column));
       if (end === NO_ZERO) throw this.#bufferError(column);
@@ -186,9 +216,15 @@ export class IdReader {
     const start = offsets[index];
     const end = offsets[index + 1];
     const kind = this.#kinds[column];
+    const type = this.#types[column];
+    if (type.name === "bytes") return this.#addBytes(keys, start, end, to);
     if (kind === "string") return this.#addText(keys, start, end, to);
     keys.words = keys.words.withCapacity(to + INTEGER_KEY_BYTES, to);
     const { view } = keys.words;
+    if (isTimeKey(type)) {
+      view.setBigInt64(to, ticksOf(text.subarray(start, end), type), true);
+      return to + INTEGER_KEY_BYTES;
+    }
     const value = parseInteger(text, start, end);
     if (value >= 0 || value < 0 && kind === "int64") {
       view.setInt32(to, value | 0, true);
@@ -208,13 +244,24 @@ export class IdReader {
     return to + length + 1;
   }
 
+  /** Like `addText()`, in hex digits. */
+  #addBytes(keys: KeyWords, start: number, end: number, to: number): number {
+    const length = Math.min(end - start, ROW_BYTES_MAX / 2);
+    keys.words = keys.words.withCapacity(to + 2 * length + 1, to);
+    return writeHexKey(this.#ids.args.text, start, start + length, keys.words.u8, to);
+  }
+
   #endOf(column: number): number {
     return this.#ids.args.offsets[this.#ids.first + column + 1];
   }
 
   #bufferError(column: number): TableError {
     const kind = this.#kinds[column];
-    const values = kind === "string" ? "strings that each end with a zero byte" : `${kind} values`;
+    const values = this.#types[column].name === "bytes"
+      ? "values that each follow their length as a uint32"
+      : kind === "string"
+      ? "strings that each end with a zero byte"
+      : `${kind} values`;
     return new TableError(`buffer ${column + 1} of PACKED does not hold ${this.count} ${values}`);
   }
 }
@@ -235,6 +282,21 @@ function zeroMarksOf(word: number): number {
 
 function lengthBefore(marks: number): number {
   return 31 - Math.clz32(marks & -marks) >> 3;
+}
+
+/** Turns the letters in a word of a UUID into lower case. Of its characters, only they have the bit 0x40. */
+function inLowerCase(word: number): number {
+  return word | (word & 0x40404040) >> 1;
+}
+
+function ticksOf(word: Uint8Array, type: ValueType): bigint {
+  const text = latin1(word.subarray(0, SHOWN_ID_BYTES_MAX));
+  const ticks = parseTime(type, text);
+  if (ticks !== null) return ticks;
+  throw new TableError(
+    `the ID '${text}' is no value of the key's type, ${typeText(type)}, ` +
+      `which is written as ${timeText(type, 0n)}`,
+  );
 }
 
 function longInteger(word: Uint8Array, kind: KeyKind): bigint {

@@ -4,30 +4,30 @@
 // It is built in a writer of its own, because the client's writer serves others between time slices.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import { ListValue } from "../../tables/list_value.ts";
 import { isVariable } from "../../tables/row_layout.ts";
 import { STATUS_COLUMN } from "../../tables/schema.ts";
-import { widthOf } from "../../tables/value_type.ts";
+import { isScalar, widthOf } from "../../tables/value_type.ts";
 import { MISSING } from "../context/matrix_reply.ts";
 import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
 import { ReservedReply } from "../context/reserved_reply.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
-import { writeReadable } from "./readable_values.ts";
+import { hasUnstoredParts, unstoredBytesOf, writeReadable } from "./readable_values.ts";
 import type { SelectedColumn, Selection } from "./selection.ts";
 import { expectedBytes, type OutputOrder, type TableOutput } from "./table_output.ts";
 
 /** About the most that a name and a value take in a reply, beyond their own bytes. */
 const CELL_BYTES = 48;
-/** About the most that a stored byte of a list becomes. */
+/** About the most that a stored byte of a list, a struct or a map becomes. */
 const LIST_FACTOR = 6;
 const NO_BYTES = new Uint8Array(0);
-const list = new ListValue();
 
 interface MapPlan {
   readonly names: readonly Uint8Array[];
   /** About the most that a row takes without its values, and that a byte of those becomes. */
   readonly rowBytes: number;
   readonly valueFactor: number;
+  /** The columns whose replies have more than their stored bytes account for. */
+  readonly measured: readonly SelectedColumn[];
 }
 
 export class MapOutput extends ReservedReply implements TableOutput {
@@ -51,10 +51,12 @@ export class MapOutput extends ReservedReply implements TableOutput {
     this.#writer.array(rowCount);
   }
 
-  makeRoom({ count, foundCount, valueBytes, selection }: GatheredRows): WaitingWork<string | null> {
+  makeRoom(rows: GatheredRows): WaitingWork<string | null> {
+    const { count, foundCount, valueBytes, selection } = rows;
     const mapCount = selection.live === null ? foundCount : count;
     const neededBytes = this.#writtenBytes + mapCount * this.#plan.rowBytes +
-      (count - mapCount) * "$-1\r\n".length + valueBytes * this.#plan.valueFactor;
+      (count - mapCount) * "$-1\r\n".length + valueBytes * this.#plan.valueFactor +
+      unstoredBytesIn(rows, this.#plan.measured);
     if (neededBytes > this.#reservedBytes) {
       // A command that cannot wait must not fail for an estimate.
       const bytesMax = this.mayWait ? this.replyBytesMax : 0;
@@ -117,16 +119,21 @@ export class MapOutput extends ReservedReply implements TableOutput {
       const at = 4 * rows.plan.words * row + selected.at;
       return writeReadable(writer, type, rows.cells, at, at + widthOf(type));
     }
-    const start = rows.startOf(row, selected);
-    const end = rows.endOf(row, selected);
-    if (type.element === undefined) return writeReadable(writer, type, rows.heap, start, end);
-    list.open(rows.heap.view, start, end, widthOf(type.element));
-    writer.array(list.count);
-    for (let i = 0; i < list.count; i++) {
-      if (list.isNull(i)) writer.nil();
-      else writeReadable(writer, type.element, rows.heap, list.startOf(i), list.startOf(i + 1));
+    writeReadable(writer, type, rows.heap, rows.startOf(row, selected), rows.endOf(row, selected));
+  }
+}
+
+function unstoredBytesIn(rows: GatheredRows, columns: readonly SelectedColumn[]): number {
+  let bytes = 0;
+  for (const selected of columns) {
+    for (let row = 0; row < rows.count; row++) {
+      if (rows.isNull(row, selected)) continue;
+      const start = rows.startOf(row, selected);
+      const end = rows.endOf(row, selected);
+      bytes += unstoredBytesOf(selected.column.type, rows.heap.view, start, end);
     }
   }
+  return bytes;
 }
 
 function planOf({ columns }: Selection): MapPlan {
@@ -134,6 +141,7 @@ function planOf({ columns }: Selection): MapPlan {
   return {
     names,
     rowBytes: names.reduce((sum, { length }) => sum + length + CELL_BYTES, CELL_BYTES),
-    valueFactor: columns.some(({ column }) => column.type.element) ? LIST_FACTOR : 1,
+    valueFactor: columns.every(({ column }) => isScalar(column.type)) ? 1 : LIST_FACTOR,
+    measured: columns.filter(({ column }) => hasUnstoredParts(column.type)),
   };
 }

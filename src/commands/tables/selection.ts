@@ -19,7 +19,12 @@ import {
   NONE,
   type RowLayout,
 } from "../../tables/row_layout.ts";
-import type { Schema, TableColumn } from "../../tables/schema.ts";
+import {
+  NESTED_FIELDS_MAX,
+  nestedFieldCount,
+  type Schema,
+  type TableColumn,
+} from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { TypeName } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
@@ -82,10 +87,17 @@ export class Selection {
     const declared = new Map(schema.live?.columns.map((column) => [column.name, column]));
     const stored: [SelectedColumn, Cell][] = [];
     const live: LiveCell[] = [];
+    let fieldCount = 0;
     this.columns = (names ?? replyColumns(schema).map(({ name }) => name)).map((name) => {
       const cell = cells.get(name);
       const loaded = cell === undefined ? null : unplaced(cell.column, NONE, false);
-      if (loaded !== null) stored.push([loaded, cell!]);
+      if (loaded !== null) {
+        stored.push([loaded, cell!]);
+        fieldCount += nestedFieldCount([loaded.column]);
+      }
+      if (fieldCount > NESTED_FIELDS_MAX) {
+        throw new TableError("COLUMNS names more nested fields than a table can have");
+      }
       if (!declared.has(name)) return loaded ?? keyColumn(schema, name);
       const column = { ...cell?.column ?? declared.get(name)!, nullCount: 1 };
       const selected = unplaced(column, NONE, true);
@@ -186,7 +198,7 @@ function liveSelection(schema: Schema, layout: RowLayout, cells: LiveCell[]): Li
   for (const [i, { length }] of names.entries()) offsets[i + 1] = offsets[i] + length;
   const view = dataViewOf(joinBytes([...names, new Uint8Array(WORD_PADDING_BYTES)]));
   const fields = { view, starts: offsets.subarray(0, -1), ends: offsets.subarray(1) };
-  return { key: new LiveKey(schema.live!, layout.keyKinds), cells, names, fields };
+  return { key: new LiveKey(schema.live!, layout.keyTypes), cells, names, fields };
 }
 
 /** Returns so few of the words that each of the others shares a cache line with one. */

@@ -10,6 +10,7 @@ const STATUS_TEXTS = {
   0: "It has no row with this ID, so only the live columns have values.",
   2: "A live value is unreadable, and shows as null: it is not of its type, or its key is no hash.",
 };
+const DURATION_TEXT = "Durations are in seconds.";
 /** Stands for the key's columns if the user may not run TABLE.INFO. */
 const UNKNOWN_KEY = [{ name: "ID", type: "one word per key column" }];
 
@@ -105,8 +106,9 @@ export class TableLookup {
       );
     }));
     this.#row.hidden = ordered.length === 0;
-    this.#message.textContent = `From version ${versionNumber}. ${STATUS_TEXTS[status] ?? ""}`
-      .trim();
+    const notes = [`From version ${versionNumber}.`, STATUS_TEXTS[status]];
+    if (columns.some(({ type }) => type.includes("duration["))) notes.push(DURATION_TEXT);
+    this.#message.textContent = notes.filter(Boolean).join(" ");
   }
 }
 
@@ -115,20 +117,30 @@ function idInput([name, type]) {
   return element("label", {}, keyText(name), input);
 }
 
-/** Spaces belong to an ID only in a column of strings. */
+/** Spaces belong to an ID only in a column of strings. Bytes take quotes and escapes, as in the console. */
 function idWords(typed, version) {
-  if (version !== undefined) {
-    return typed.map((text, i) => version.key[i].type === "string" ? text : text.trim());
-  }
-  const words = splitLine(typed[0]);
-  if (words === null) throw new Error("Unbalanced quotes.");
-  return words;
+  return typed.flatMap((text, i) => {
+    const type = version?.key[i].type ?? "bytes";
+    if (type !== "bytes") return [type === "string" ? text : text.trim()];
+    const words = splitLine(text);
+    if (words === null) throw new Error("Unbalanced quotes.");
+    return words;
+  });
 }
 
 /** Only strings and bytes get quotes. The JSON also has times, NaN and large integers as strings. */
 function cellText(value, type) {
   if (Array.isArray(value)) return `[${value.map((each) => cellText(each, type)).join(", ")}]`;
-  const isQuoted = value?.base64 !== undefined ||
-    typeof value === "string" && /string|bytes/.test(type);
-  return isQuoted ? quotedText(value) : String(value);
+  if (isBytes(value) || typeof value === "string" && /string|bytes/.test(type)) {
+    return quotedText(value);
+  }
+  if (value === null || typeof value !== "object") return Object.is(value, -0) ? "-0" : `${value}`;
+  const members = Object.entries(value)
+    .map(([name, each]) => `${keyText(nameOfMember(name))}: ${cellText(each, type)}`);
+  return `{${members.join(", ")}}`;
+}
+
+/** A struct or a map has no member of this name, unless it has others too. */
+function isBytes(value) {
+  return value?.base64 !== undefined && Object.keys(value).length === 1;
 }

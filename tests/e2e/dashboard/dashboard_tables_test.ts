@@ -194,6 +194,44 @@ Deno.test("the Tables page", need, async (t) => {
   assert.deepEqual(errors, []);
 });
 
+Deno.test(
+  "the Tables page takes bytes as an ID, and shows structs, -0 and durations",
+  need,
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await startServer({ workers: 1 });
+    const optional = { repetition_type: "OPTIONAL" } as const;
+    const fields = [{ name: "gap", type: "interval second" }];
+    const file = writeParquet(folder, "t.parquet", {
+      id: [Uint8Array.of(0xff, 32)],
+      s: [{ zero: -0, base64: Uint8Array.of(0xfe) }],
+      gap: [1_500_000n],
+    }, {
+      schema: [
+        { name: "root", num_children: 3 },
+        { name: "id", type: "BYTE_ARRAY", ...optional },
+        { name: "s", num_children: 2, ...optional },
+        { name: "zero", type: "DOUBLE", ...optional },
+        { name: "base64", type: "BYTE_ARRAY", ...optional },
+        { name: "gap", type: "INT64", ...optional },
+      ],
+      kvMetadata: [{
+        key: "org.apache.spark.sql.parquet.row.metadata",
+        value: JSON.stringify({ fields }),
+      }],
+    });
+    await table(0, server, "load", "t", file, ...BY_ID);
+    await using browser = await TestBrowser.start();
+    const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/tables`);
+    assert.deepEqual(await lookUp(page, { id: '"\\xff "' }), [
+      "From version 1. Durations are in seconds.",
+      's|{zero: -0, base64: "\\xfe"}',
+      "gap|1.500000",
+    ]);
+    assert.deepEqual(errors, []);
+  },
+);
+
 Deno.test("the Tables page serves restricted users, also in read-only mode", need, async () => {
   using folder = new DataDirectory();
   await using server = await startServer({ workers: 1, flags: ["--dashboard-readonly"] });

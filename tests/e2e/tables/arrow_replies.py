@@ -1,10 +1,7 @@
 # Loads files of pyarrow, pandas, Polars and DuckDB as versioned tables, and compares the replies with the files.
-# The arguments are the server's port, an empty folder, and the command that runs mayfly.
 import datetime
 import decimal
 import os
-import subprocess
-import sys
 
 import duckdb
 import numpy
@@ -12,11 +9,9 @@ import pandas
 import polars
 import pyarrow
 import pyarrow.parquet
-import redis
+from table_checks import CLIENT, arrow_of, check, get, load, run, write
 from typed_columns import RANDOM, ROWS, TABLE, column, decimals
 
-PORT, FOLDER, *MAYFLY = sys.argv[1:]
-CLIENT = redis.Redis("127.0.0.1", int(PORT))
 # These NaNs have the bits with which a page marks a null.
 MARKS = numpy.uint32([0x7FC00001]).view("f4"), numpy.uint64([0x7FF8000100000000]).view("f8")
 MORE_COLUMNS = {
@@ -42,64 +37,6 @@ MORE_COLUMNS = {
     "pair": column(pyarrow.list_(pyarrow.float32()), [0.5, None], [1.5, -2]),
 }
 ALL = pyarrow.table({name: TABLE[name] for name in TABLE.column_names} | MORE_COLUMNS)
-os.chdir(FOLDER)
-
-
-def run(*words, code=0):
-    result = subprocess.run([*MAYFLY, "table", *words, "-p", PORT], capture_output=True, text=True)
-    assert result.returncode == code, (words, result)
-    return result.stdout + result.stderr
-
-
-def load(path, *flags, key="id", code=0):
-    CLIENT.flushall()
-    return run("load", "t", path, "--key", key, *flags, code=code)
-
-
-def get(ids, *options):
-    return CLIENT.execute_command("TABLE.GET", "t", *options, "PACKED", len(ids), numpy.asarray(ids, "<i8").tobytes())
-
-
-def arrow_of(reply):
-    table = pyarrow.ipc.open_stream(reply).read_all()
-    table.validate(full=True)
-    return table
-
-
-def texts_of(values):
-    """Unlike a comparison of values, this tells -0.0 from 0.0, and takes a NaN for equal to another."""
-    if pyarrow.types.is_temporal(values.type):
-        values = values.cast(pyarrow.int32() if values.type.bit_width == 32 else pyarrow.int64())
-    return list(map(repr, values.to_pylist()))
-
-
-def check(path, expected=None):
-    """Reads each row twice and an unknown ID, in enough rows for several batches."""
-    expected = pyarrow.parquet.read_table(path) if expected is None else expected
-    load(path)
-    rows = [*RANDOM.permutation(len(expected)), None] * 7
-    known = expected["id"].to_pylist()
-    reply = get([-1 if row is None else known[row] for row in rows], "ARROW")
-    found = arrow_of(reply)
-    assert found.schema.metadata == {b"mayfly.version": b"1"}
-    assert found.column_names == [name for name in expected.column_names if name != "id"] + ["_status"], path
-    assert found["_status"].type == pyarrow.uint8() and found["_status"].to_pylist() == [int(row is not None) for row in rows]
-    for name in found.column_names[:-1]:
-        values = expected[name]
-        if pyarrow.types.is_dictionary(values.type):
-            # pyarrow reads a category of large strings as one of strings.
-            values = values.cast(pyarrow.large_string() if path in ("polars", "pandas") else values.type.value_type)
-        if pyarrow.types.is_fixed_size_binary(values.type):
-            values = values.cast(pyarrow.binary())
-        assert found[name].type == values.type, (path, name, found[name].type, values.type)
-        assert texts_of(found[name]) == texts_of(values.take(rows)), (path, name)
-    assert f"{len(expected)} of {len(expected)} rows equal" in run("verify", "t", path)
-    return reply
-
-
-def write(name, table, **options):
-    pyarrow.parquet.write_table(table, name, data_page_size=2000, write_batch_size=50, row_group_size=300, **options)
-    return name
 
 
 def check_pyarrow():
@@ -176,13 +113,13 @@ def check_keys():
 
 
 def check_refusals():
-    frame = pandas.DataFrame({"id": [1], "n": [2], "record": [{"a": 0.5}], "grid": [[[0.5]]], "month": pandas.Period("2026-03")})
-    frame.to_parquet("nested")
-    error = load("nested", code=1)
+    frame = pandas.DataFrame({"id": [1], "n": [2], "month": pandas.Period("2026-03"), "week": pandas.Period("2026-03-02", "W")})
+    frame.to_parquet("periods")
+    error = load("periods", code=1)
     assert all(f'"{name}" (' in error for name in frame.columns[2:]) and CLIENT.dbsize() == 0, error
-    load("nested", "--columns", "n")
+    load("periods", "--columns", "n")
     polars.DataFrame({"id": [1], "wide": polars.Series([1], dtype=polars.Int128)}).write_parquet("int128")
-    assert 'unsupported types: "wide"' in load("int128", code=1)
+    check("int128", pyarrow.table({"id": [1], "wide": pyarrow.array([1], pyarrow.decimal256(39, 0))}))
 
 
 def check_doubts():
@@ -198,7 +135,7 @@ def check_doubts():
         "timestamp[ms, Asia/Tokyo] instead of": {"unit": "ms"},
         "int16 instead of int32": {"width": 16},
         "float32[3] instead of float32[2]": {"vectors": [[1, 2, 3], None]},
-        "float32[] instead of float32[2]": {"vectors": [[1, 2], [3]]},
+        'float32[] instead of float32[2] (the key "2" has 1 element': {"vectors": [[1, 2], [3]]},
         "has no values but NaN and nulls": {"vectors": [[None, numpy.nan], None]},
     }
     for doubt, change in doubts.items():

@@ -62,7 +62,10 @@ Deno.test("import takes a duration's unit from the metadata of Spark and pandas"
   writeRow(folder, 2, INTEGER, pandas("x", "object", "timedelta64[ms]"));
   const time: Cell = [{ type: "INT64", converted_type: "TIME_MICROS" }, 1n];
   writeRow(folder, 3, time, pandas("x", "timedelta64", "timedelta64[ns]"));
-  assert.match(await imports(0, server, folder.path, ...USER_KEY), /x +duration,/);
+  assert.match(
+    await imports(0, server, folder.path, ...USER_KEY),
+    /x +duration\[us\] or duration\[ms\],/,
+  );
   assert.deepEqual(await hashesOf(server), {
     "user:1": { x: "90.5" },
     "user:2": { x: "90500" },
@@ -88,11 +91,11 @@ Deno.test("import refuses a column whose files have no common type, if it needs 
   using folder = new DataDirectory();
   await using server = await sharedServer({ workers: 2 });
   const cases: readonly (readonly [Cell, Cell, string, string])[] = [
-    [INTEGER, timestamp(true), "integer", "timestamp with a zone"],
-    [timestamp(false), timestamp(true), "timestamp without a zone", "timestamp with a zone"],
-    [STRING, INTEGER, "string", "integer"],
-    [[{ type: "BOOLEAN" }, true], INTEGER, "boolean", "integer"],
-    [decimal(2), FLOAT64, "decimal with a scale of 2", "float64"],
+    [INTEGER, timestamp(true), "int64", "timestamp[ms, UTC]"],
+    [timestamp(false), timestamp(true), "timestamp[ms]", "timestamp[ms, UTC]"],
+    [STRING, INTEGER, "string", "int64"],
+    [[{ type: "BOOLEAN" }, true], INTEGER, "bool", "int64"],
+    [decimal(2), FLOAT64, "decimal(18, 2)", "float64"],
   ];
   const onlyId = [...USER_KEY, "--columns", "id"];
   for (const [a, b, first, second] of cases) {
@@ -107,7 +110,10 @@ Deno.test("import refuses a column whose files have no common type, if it needs 
   }
   writeRow(folder, 2, decimal(3));
   await imports(0, server, folder.path, ...USER_KEY);
-  assert.match(await imports(1, server, folder.path, "--key", "k:{x}"), /scale of 2 .* scale of 3/);
+  assert.match(
+    await imports(1, server, folder.path, "--key", "k:{x}"),
+    /\(18, 2\) or .* one scale/,
+  );
 });
 
 Deno.test("import widens float32 beside float64, and ignores the type of only nulls", async () => {
@@ -143,6 +149,6 @@ Deno.test("a partition column has the metadata's type, or else in a key its fold
   });
   assert.match(
     await load(pandas("new", "int64", "int64"), 1),
-    /"new" \(integer in the metadata, but "true" in a folder\)/,
+    /"new" \(int64 in the metadata, but "true" in a folder\)/,
   );
 });

@@ -1,5 +1,6 @@
 // Parquet files that are damaged at random, that have a huge page, or that change while they are read.
 import assert from "node:assert/strict";
+import { fieldView } from "../../../src/cli/hash_import/field_cells.ts";
 import { Cells } from "../../../src/cli/parquet/cells.ts";
 import { readParquetFooter } from "../../../src/cli/parquet/format/parquet_file.ts";
 import { ParquetDataset } from "../../../src/cli/parquet/parquet_dataset.ts";
@@ -17,7 +18,8 @@ const COLUMNS = {
 /** Reads all rows, and returns their number. */
 function countRows(table: ParquetDataset): number {
   let rowCount = 0;
-  for (const { columns, count } of table.slices(table.names, 1000, Infinity)) {
+  const views = table.names.map((name) => fieldView(table, name));
+  for (const { columns, count } of table.slices(views, 1000, Infinity)) {
     for (const cells of columns) assert.equal(cells.count, count);
     rowCount += count;
   }
@@ -55,7 +57,7 @@ Deno.test("a page of any size is decoded in small steps", () => {
   const x = Array.from({ length: 1_200_000 }, (_, i) => i % 16 === 0 ? null : i);
   const options = { rowGroupSize: x.length, pageSize: 2 ** 30 };
   using file = Deno.openSync(writeParquet(folder, "t.parquet", { x }, options));
-  const read = new Cells("FP64");
+  const read = new Cells(8);
   for (const { cells, indexes } of readParquetFooter(file).columns[0].pages(file)) {
     assert.ok(indexes!.length <= 32_768);
     read.addSelected(cells, indexes!, 0, indexes!.length);

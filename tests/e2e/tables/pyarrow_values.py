@@ -78,7 +78,7 @@ def check_written(name, **options):
 
 def check_pyarrow():
     summary = check_written("default")
-    assert "list of float64, rounded to float32" in summary and summary.count("rounded to") == 1, summary
+    assert "float64[], rounded to float32" in summary and summary.count("rounded to") == 1, summary
     assert f"{ROWS} of {ROWS} rows equal" in run_import("default", "--verify")
     for codec in ("gzip", "brotli", "lz4"):
         check_written(codec, compression=codec, use_dictionary=False)

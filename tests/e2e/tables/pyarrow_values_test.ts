@@ -35,3 +35,15 @@ Deno.test(
   NEEDS,
   () => runScript("./arrow_replies.py"),
 );
+
+Deno.test(
+  "a table returns structs, maps and nested lists as pyarrow reads them",
+  NEEDS,
+  () => runScript("./nested_values.py"),
+);
+
+Deno.test(
+  "both loaders take the times, intervals and mixed types that their writers meant",
+  NEEDS,
+  () => runScript("./writer_meanings.py"),
+);

@@ -47,7 +47,7 @@ Deno.test("import reads parts and partitions, and passes over markers", async ()
     },
     "user:2": { x: "1.5", day: "-86400", _new: "0", zip: "12", n: "4", at: "2" },
   });
-  assert.match(summary, /day +date[^]*zip +string[^]* n +integer/);
+  assert.match(summary, /day +date[^]*zip +string[^]* n +int64/);
   assert.equal(
     summary.split("\n").at(-1),
     `${folder.path}/.trash is hidden, and is left out` +
@@ -61,7 +61,7 @@ Deno.test("import joins parts whose columns differ, and checks keys across them"
   writeParquet(folder, "part-9.parquet", { id: [1n], n: [2n ** 60n], x: [0.5], tag: ["a"] });
   writeParquet(folder, "part-10.parquet", { n: [2.5], id: [2n] });
   const summary = await imports(0, server, folder.path, ...USER_KEY);
-  assert.match(summary, / n +integer or float64, 0 nulls\n {2}x +float64, 1 null/);
+  assert.match(summary, / n +int64 or float64, 0 nulls\n {2}x +float64, 1 null/);
   assert.deepEqual(await hashesOf(server), {
     "user:1": { n: "1152921504606846976", x: "0.5", tag: "a" },
     "user:2": { n: "2.5", x: "nan" },

@@ -36,8 +36,8 @@ Deno.test("import sets a table's columns, and leaves other fields alone", async 
     `${path}: 2 rows stored
   score   float64, 1 null
   city    string, 1 null
-  active  boolean, 0 nulls
-  seen    timestamp, 0 nulls
+  active  bool, 0 nulls
+  seen    timestamp[ms, UTC], 0 nulls
   the first key is "user:1"
 `,
   );
@@ -103,7 +103,7 @@ Deno.test("import refuses a bad key or column before its first write", async () 
     [{ id: [1.5], n: [1n] }, [], /column "id" has the type float64/],
     [{ id: ["x".repeat(40_000)], n: [1n] }, [], /is longer than 32768 bytes/],
     [{ id: [1n] }, [], /has no columns besides those of the key/],
-    [{ ID: [1n], n: [1n] }, [], /has no column "id"\. Its columns are "ID" \(integer\), "n"/],
+    [{ ID: [1n], n: [1n] }, [], /has no column "id"\. Its columns are "ID" \(int64\), "n"/],
     [USERS, ["--columns", "town"], /has no column "town"/],
     [USERS, ["--latest", "time"], /has no column "time"/],
   ] as const;
@@ -120,7 +120,7 @@ Deno.test("import without --key lists the columns and shows an example", async (
   for (const source of [path, `${folder.path}/t`]) {
     assert.match(
       await imports(2, { port: 1 }, source),
-      /--key 'user:\{user_id\}'\. Its columns are "score" \(float64\), "n" \(integer\), "user_id"/,
+      /--key 'user:\{user_id\}'\. Its columns are "score" \(float64\), "n" \(int64\), "user_id"/,
     );
   }
 });

@@ -39,7 +39,7 @@ Deno.test("rows are maps in the order of their IDs, and count as hits and misses
   assert.deepEqual(await ask(server, ...GET, "IDS", "2", "7", "1"), [
     ["spend", null, "name", null, "isNew", null, "seen", null],
     null,
-    ["spend", "1.5", "name", "Ada", "isNew", 1, "seen", "1970-01-01T00:00:01.500"],
+    ["spend", "1.5", "name", "Ada", "isNew", 1, "seen", "1970-01-01T00:00:01.500Z"],
   ]);
   assert.match(`${await ask(server, "INFO", "stats")}`, /keyspace_hits:2\r\nkeyspace_misses:1\r/);
   assert.deepEqual(

@@ -14,7 +14,7 @@ const TURNS_PER_MS = 4;
 /** Returns when each call starts, if the calls take these times. */
 async function startsOf(target: TableTarget, durationsMs: readonly number[]): Promise<number[]> {
   using timers = new SimulatedTimers();
-  const keys = new Cells("BYTES");
+  const keys = new Cells();
   keys.addText("key");
   const starts: number[] = [];
   let isDone = false;

@@ -9,7 +9,7 @@ type WriteOptions = Omit<Parameters<typeof parquetWriteBuffer>[0], "columnData">
 type Server = { readonly port: number };
 
 /** Columns by name. A bigint is an int64, and a number is a float64 unless its array is typed. */
-export type Columns = Record<string, unknown[] | Float32Array>;
+export type Columns = Record<string, unknown[] | Float32Array | Float64Array>;
 
 export const USER_KEY = ["--key", "user:{id}"];
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { AMBIGUOUS, LiveKey } from "../../../src/tables/live_key.ts";
 import type { KeyKind } from "../../../src/tables/row_layout.ts";
+import type { ValueType } from "../../../src/tables/value_type.ts";
 import { WordBuffer } from "../../../src/tables/word_buffer.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
@@ -14,13 +15,19 @@ const PATTERNS: Readonly<Record<KeyKind, RegExp>> = {
 };
 
 /** Returns null for an ambiguous ID. */
-function keyOf(literals: string[], kinds: KeyKind[], id: Value[], parts = [...kinds.keys()]) {
+function keyOf(
+  literals: string[],
+  kinds: (KeyKind | ValueType)[],
+  id: Value[],
+  parts = [...kinds.keys()],
+) {
+  const types = kinds.map((kind) => typeof kind === "string" ? { name: kind } : kind);
   const bytes = id.flatMap((value) =>
     typeof value === "string"
       ? [...new TextEncoder().encode(value), 0]
       : [...new Uint8Array(BigUint64Array.of(value).buffer)]
   );
-  const key = new LiveKey({ literals, parts, columns: [] }, kinds);
+  const key = new LiveKey({ literals, parts, columns: [] }, types);
   const text = new Uint8Array(key.bytesMax(1, Math.ceil(bytes.length / 4)));
   const end = key.write(WordBuffer.copyOf(Uint8Array.from(bytes)), 0, text, 0);
   return end === AMBIGUOUS ? null : new TextDecoder().decode(text.subarray(0, end));
@@ -70,4 +77,17 @@ Deno.test("LiveKey refuses exactly the IDs whose key has another reading", () =>
     },
   );
   fc.assert(holds, { numRuns: 5000 });
+});
+
+Deno.test("LiveKey writes times in ISO 8601, whose colons make no key ambiguous", () => {
+  const time: ValueType = { name: "timestamp", digits: 3 };
+  const colons = ["", ":", ""];
+  assert.equal(keyOf(colons, ["string", { name: "date32" }], ["a:b", -1n]), "a:b:1969-12-31");
+  assert.equal(keyOf(colons, ["string", time], ["a", 1500n]), "a:1970-01-01T00:00:01.500");
+  assert.equal(
+    keyOf(colons, [{ ...time, zone: "UTC" }, "string"], [0n, "1"]),
+    "1970-01-01T00:00:00Z:1",
+  );
+  // The time 0 with the string "500.x" would give the same key.
+  assert.equal(keyOf(["", ".", ""], [time, "string"], [500n, "x"]), null);
 });

@@ -15,13 +15,11 @@ import {
   type StoredPage,
   storedPages,
 } from "./stored_pages.ts";
-import type { ValueType } from "./value_types.ts";
 
 /** The values of one column in one row group. */
 export interface Chunk extends PageRange {
   /** This includes nulls, and each element of a list. */
   readonly valueCount: number;
-  readonly rowCount: number;
   /** This is false if the footer has no statistics. */
   readonly hasOnlyNulls: boolean;
 }
@@ -49,12 +47,11 @@ const STEP_VALUES = 8192;
 /** By level: a step that has only this level, as one without nulls does. */
 const EQUAL_LEVELS: Int32Array[] = [];
 
-/** Yields the chunk's values. `schemaPath` leads from the schema's root to the column's leaf. */
+/** Yields the chunk's values, as their physical type. `schemaPath` leads from the schema's root to the column's leaf. */
 export function* chunkPages(
   file: Deno.FsFile,
   chunk: Chunk,
   schemaPath: SchemaTree[],
-  type: ValueType,
 ): Generator<LevelPage> {
   const pages = storedPages(file, chunk);
   let dictionary: Dictionary | null = null;
@@ -63,24 +60,24 @@ export function* chunkPages(
     const { header } = page;
     if (header.type === "DICTIONARY_PAGE") {
       if (dictionary !== null) throw new Error("a row group has several dictionaries");
-      const cells = readDictionary(page, schemaPath.at(-1)!, type);
+      const cells = readDictionary(page, schemaPath.at(-1)!);
       dictionary = { cells, indexes: new Int32Array(Math.min(STEP_VALUES, left)) };
     } else if (header.type === "DATA_PAGE" || header.type === "DATA_PAGE_V2") {
       const { num_values: count, encoding } = header.data_page_header ??
         header.data_page_header_v2!;
       if (!(count >= 0 && count <= left)) throw new Error("a page has a wrong number of values");
       left -= count;
-      if (count > 0) yield* steps(page, { count, encoding, dictionary }, schemaPath, type);
+      if (count > 0) yield* steps(page, { count, encoding, dictionary }, schemaPath);
     }
   }
 }
 
-function readDictionary({ header, body }: StoredPage, leaf: SchemaTree, type: ValueType): Cells {
+function readDictionary({ header, body }: StoredPage, leaf: SchemaTree): Cells {
   const { num_values: count, encoding } = header.dictionary_page_header!;
   if (!(count >= 0 && count <= 8 * body.length)) throw new Error("a dictionary has a wrong length");
   if (!/^PLAIN/.test(encoding)) throw new Error("a dictionary has a wrong encoding");
-  if (count === 0) return new Cells(type.format);
-  return type.encode(valueReader(body, "PLAIN", leaf, () => count)(count));
+  if (count === 0) return new Cells();
+  return valueReader(body, "PLAIN", leaf, () => count)(count);
 }
 
 /** How the values of a data page are stored. `count` includes the nulls. */
@@ -94,7 +91,6 @@ function* steps(
   page: StoredPage,
   { count, encoding, dictionary }: Layout,
   schemaPath: SchemaTree[],
-  type: ValueType,
 ): Generator<LevelPage> {
   const { levels: [repetition, definition], rest } = split(page, schemaPath);
   const countStored = (): number =>
@@ -102,14 +98,14 @@ function* steps(
   const openValues = (): (count: number) => Page => {
     if (encoding.endsWith("_DICTIONARY")) return indexReader(rest, dictionary);
     const read = valueReader(rest, encoding, schemaPath.at(-1)!, countStored);
-    return (count) => ({ cells: type.encode(read(count)), indexes: null });
+    return (count) => ({ cells: read(count), indexes: null });
   };
   const repetitions = levelSteps(repetition, count);
   // A page of nulls may lack even the header of its encoding.
   let readValues: ((count: number) => Page) | undefined;
   for (const definitionLevels of levelSteps(definition, count)) {
     const storedCount = countOf(definitionLevels, definition.max);
-    let stored: Page = { cells: new Cells(type.format), indexes: null };
+    let stored: Page = { cells: new Cells(), indexes: null };
     if (storedCount > 0) {
       readValues ??= openValues();
       stored = readValues(storedCount);

@@ -1,16 +1,19 @@
 // Decodes the values of a Parquet page that has no dictionary, as their physical type.
-import type { DataReader, DecodedArray, Encoding, SchemaTree } from "hyparquet";
+import type { DataReader, DecodedArray, Encoding, SchemaElement, SchemaTree } from "hyparquet";
 import { DEFAULT_PARSERS } from "hyparquet/src/convert.js";
 import { readDataPage } from "hyparquet/src/datapage.js";
 import { deltaBinaryUnpack } from "hyparquet/src/delta.js";
 import { readPlain } from "hyparquet/src/plain.js";
 import { readVarInt } from "hyparquet/src/thrift.js";
+import { joinBytes } from "../../../bytes/piecewise_bytes.ts";
+import { Cells, VARYING } from "../cells.ts";
 import { RunReader } from "./hybrid_runs.ts";
 import { afterLength, readerOf } from "./stored_pages.ts";
 
 /** Returns the next `count` values of a page. */
-export type ValueReader = (count: number) => DecodedArray;
+export type ValueReader = (count: number) => Cells;
 
+const INT96_BYTES = 12;
 const DELTA_BLOCK_MULTIPLE = 128;
 const DELTA_MINIBLOCK_MULTIPLE = 32;
 
@@ -26,23 +29,53 @@ export function valueReader(
   if (encoding === "RLE") {
     if (type !== "BOOLEAN") throw new Error(`${type} in RLE is not supported`);
     const runs = new RunReader(afterLength(bytes), 1);
-    return (count) => runs.read(count, 1);
+    return (count) => Cells.sharing(runs.read(count, 1));
   }
+  // The decoders of these encodings return their own type, whatever the column's.
+  const isFitting = encoding === "DELTA_BINARY_PACKED"
+    ? type === "INT32" || type === "INT64"
+    : !encoding.startsWith("DELTA_") || type?.endsWith("BYTE_ARRAY");
+  if (!isFitting) throw new Error(`${type} in ${encoding} is not supported`);
   const values = decodeAll(bytes, encoding, countAll(), leaf);
   let at = 0;
   return (count) => {
     at += count;
-    return values.slice(at - count, at);
+    return cellsOf(values.slice(at - count, at), leaf.element);
   };
 }
 
 function plainReader(bytes: Uint8Array, { element }: SchemaTree): ValueReader {
   const reader = readerOf(bytes);
+  const width = byteWidthOf(element);
   return (count) => {
-    const values = readPlain(reader, element.type!, count, element.type_length);
+    const start = reader.offset;
+    const values = width === VARYING ? readPlain(reader, element.type!, count, undefined) : null;
+    reader.offset += count * width;
     if (reader.offset > bytes.length) throw new Error("a page ends too early");
-    return values;
+    if (values !== null) return cellsOf(values, element);
+    return Cells.sharing(bytes.subarray(start, reader.offset), width);
   };
+}
+
+/** Returns the length of values that are a fixed number of bytes, and otherwise VARYING. */
+function byteWidthOf({ type, type_length: length = 0 }: SchemaElement): number {
+  if (type !== "FIXED_LEN_BYTE_ARRAY") return type === "INT96" ? INT96_BYTES : VARYING;
+  if (length > 0) return length;
+  throw new Error("its values have no length");
+}
+
+/** A boolean takes a word. */
+function cellsOf(values: DecodedArray, element: SchemaElement): Cells {
+  if (element.type === "BOOLEAN") return Cells.sharing(new Int32Array(values as number[]));
+  if (!Array.isArray(values)) return Cells.sharing(values);
+  const width = byteWidthOf(element);
+  if (width === VARYING) {
+    const cells = new Cells();
+    for (const value of values) cells.addBytes(value);
+    return cells;
+  }
+  if (values.some(({ length }) => length !== width)) throw new Error("a value has a wrong length");
+  return Cells.sharing(joinBytes(values), width);
 }
 
 /** A schema without levels makes hyparquet read none. */

@@ -1,25 +1,15 @@
 // What pandas keeps in a Parquet file's metadata instead of its schema.
+import { DECIMAL128_DIGITS_MAX } from "../../../tables/schema.ts";
 import {
-  BOOLEAN,
-  BYTES,
   CATEGORY,
   type Column,
   type ColumnType,
-  DATE,
-  DECIMAL,
-  DURATION,
-  FLOAT16,
-  FLOAT32,
-  FLOAT64,
+  decimalType,
   GENERATED_PAGE_ROWS,
-  INTEGER,
   type Page,
-  STRING,
-  TIME,
-  TIMESTAMP,
   unsupported,
 } from "../column.ts";
-import { integerCells, WHOLE } from "../exact_numbers.ts";
+import { Cells } from "../cells.ts";
 
 /** An evenly spaced index, which pandas does not store as a column. */
 interface RangeIndex {
@@ -51,17 +41,17 @@ const UNIT_DIGITS: Readonly<Record<string, number>> = { s: 0, ms: 3, us: 6, ns: 
 
 /** The types by their `pandas_type`. */
 const TYPES: ReadonlyMap<string, ColumnType> = new Map([
-  ["bool", BOOLEAN],
-  ["float16", FLOAT16],
-  ["float32", FLOAT32],
-  ["float64", FLOAT64],
-  ["unicode", STRING],
-  ["bytes", BYTES],
+  ["bool", { name: "bool" }],
+  ["float16", { name: "float16" }],
+  ["float32", { name: "float32" }],
+  ["float64", { name: "float64" }],
+  ["unicode", { name: "string" }],
+  ["bytes", { name: "bytes" }],
   ["categorical", CATEGORY],
-  ["date", DATE],
-  ["datetime", { ...TIMESTAMP, hasZone: false }],
-  ["datetimetz", { ...TIMESTAMP, hasZone: true }],
-  ["time", TIME],
+  ["date", { name: "date32" }],
+  ["datetime", { name: "timestamp" }],
+  ["datetimetz", { name: "timestamp", zone: "UTC" }],
+  ["time", unsupported("time")],
 ]);
 
 /** Returns whether pandas or Dask has made up this name for an index. */
@@ -86,11 +76,11 @@ function typeOf(column: PandasColumn): ColumnType | undefined {
   const name = column.pandas_type ?? "";
   const dtype = column.numpy_type ?? "";
   const [, unit] = DURATION_NAME.exec(dtype) ?? [];
-  if (unit !== undefined) return { ...DURATION, digits: UNIT_DIGITS[unit] };
+  if (unit !== undefined) return { name: "duration", digits: UNIT_DIGITS[unit] };
   if (/^(?:period|interval|timedelta)/.test(dtype)) return unsupported(dtype);
-  if (/^(?:str|string|large_string)\b/.test(dtype)) return STRING;
-  if (/^u?int\d+$/i.test(name)) return INTEGER;
-  if (name === "decimal") return { ...DECIMAL, digits: column.metadata?.scale ?? 0 };
+  if (/^(?:str|string|large_string)\b/.test(dtype)) return { name: "string" };
+  if (/^u?int\d+$/i.test(name)) return { name: "int64" };
+  if (name === "decimal") return decimalType(DECIMAL128_DIGITS_MAX, column.metadata?.scale ?? 0);
   return TYPES.get(name);
 }
 
@@ -103,18 +93,19 @@ export function rangeColumns(metadata: PandasMetadata, rowCount: number): Column
 
 /** A tool that filters or splits the rows may keep the metadata of all of them. */
 function describes({ start, stop, step }: RangeIndex, rowCount: number): boolean {
-  return [start, stop].every(Number.isSafeInteger) && Math.ceil((stop - start) / step) === rowCount;
+  return [start, stop, step].every(Number.isSafeInteger) &&
+    Math.ceil((stop - start) / step) === rowCount;
 }
 
 function rangeColumn({ name, start, stop, step }: RangeIndex): Column {
   return {
     name: String(name),
-    type: INTEGER,
+    type: { name: "int64" },
     *pages(): Generator<Page> {
       for (let first = start; (stop - first) / step > 0; first += step * GENERATED_PAGE_ROWS) {
         const length = Math.min(GENERATED_PAGE_ROWS, Math.ceil((stop - first) / step));
-        const values = Array.from({ length }, (_, i) => first + i * step);
-        yield { cells: integerCells(values, WHOLE), indexes: null };
+        const values = BigInt64Array.from({ length }, (_, i) => BigInt(first + i * step));
+        yield { cells: Cells.sharing(values), indexes: null };
       }
     },
   };

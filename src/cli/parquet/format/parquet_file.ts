@@ -1,23 +1,24 @@
 // The columns of one Parquet file, as its footer describes them.
-import type { FileMetaData, SchemaTree } from "hyparquet";
+import type { FileMetaData } from "hyparquet";
 import { parquetMetadata, parquetSchema } from "hyparquet/src/metadata.js";
-import { getMaxDefinitionLevel, isFlatColumn } from "hyparquet/src/schema.js";
 import { latin1 } from "../../../bytes/latin1.ts";
+import type { ValueType } from "../../../tables/value_type.ts";
 import { readRange } from "../../transfer/file_range.ts";
+import { convertedCells } from "../cell_conversion.ts";
 import {
   type Column,
   type ColumnType,
+  convertedPages,
   type Page,
   type Reading,
   reasonOf,
   rowCountOf,
-  unsupported,
 } from "../column.ts";
-import { OpenVector } from "../open_vector.ts";
 import { PARQUET_MAGIC } from "../table_folder.ts";
-import { type Chunk, chunkPages } from "./chunk_pages.ts";
-import { listPages } from "./list_pages.ts";
-import { storedIntegersOf, type ValueType, valueTypeOf } from "./value_types.ts";
+import { type Chunk, chunkPages, type LevelPage } from "./chunk_pages.ts";
+import { columnShape, type Shape } from "./column_shape.ts";
+import { nestedPages } from "./nested_pages.ts";
+import { legacyCalendarOf } from "./spark_calendar.ts";
 import { writerSchemaOf } from "./writer_schema.ts";
 
 /** The footer's length, and the magic bytes. */
@@ -36,6 +37,12 @@ export interface ParquetContents {
   readonly declaredTypes: ReadonlyMap<string, ColumnType>;
 }
 
+interface RowGroup {
+  readonly rowCount: number;
+  /** By the JSON of the names that lead to a leaf. */
+  readonly chunks: ReadonlyMap<string, Chunk>;
+}
+
 /** Reads the footer. Throws if it is missing or corrupt. */
 export function readParquetFooter(file: Deno.FsFile): ParquetContents {
   try {
@@ -47,11 +54,13 @@ export function readParquetFooter(file: Deno.FsFile): ParquetContents {
 
 function contentsOf(metadata: FileMetaData): ParquetContents {
   const root = parquetSchema(metadata);
-  const chunks = chunksByColumn(metadata);
+  const groups = rowGroupsOf(metadata);
   const { types, generated } = writerSchemaOf(metadata);
-  const stored = root.children.map((node) =>
-    columnOf(root, node, chunks.get(node.element.name) ?? [], types.get(node.element.name))
-  );
+  const calendar = legacyCalendarOf(metadata);
+  const stored = root.children.map((node) => {
+    const { name } = node.element;
+    return columnOf(name, columnShape([root, node], types.get(name), calendar), groups);
+  });
   const storedByName = Map.groupBy(stored, (column) => column.name);
   for (const [name, same] of storedByName) {
     if (same.length > 1) throw new Error(`it has several columns named ${JSON.stringify(name)}`);
@@ -81,81 +90,58 @@ function footerOf(file: Deno.FsFile): ArrayBuffer {
   return readRange(file, start, size).buffer as ArrayBuffer;
 }
 
-function chunksByColumn(metadata: FileMetaData): Map<string, Chunk[]> {
+function rowGroupsOf(metadata: FileMetaData): RowGroup[] {
   const { row_groups: groups, created_by: writer = "" } = metadata;
   const slackBytes = SHORT_CHUNK_WRITER.test(writer) ? DICTIONARY_HEADER_BYTES_MAX : 0;
-  const chunks = new Map<string, Chunk[]>();
-  for (const { columns, num_rows: rowCount } of groups) {
+  return groups.map(({ columns, num_rows: rowCount }) => {
+    const chunks = new Map<string, Chunk>();
     for (const { meta_data: chunk, file_path: path, crypto_metadata: cipher } of columns) {
       if (path) throw new Error(`its rows are stored in ${path}`);
       if (chunk === undefined || cipher !== undefined) throw new Error("it is encrypted");
       const start = Number(chunk.dictionary_page_offset || chunk.data_page_offset);
-      chunks.getOrInsert(chunk.path_in_schema[0], []).push({
+      chunks.set(JSON.stringify(chunk.path_in_schema), {
         start,
         end: start + Number(chunk.total_compressed_size) + slackBytes,
         codec: chunk.codec,
         valueCount: Number(chunk.num_values),
-        rowCount: Number(rowCount),
         hasOnlyNulls: chunk.statistics?.null_count === chunk.num_values,
       });
     }
-  }
-  return chunks;
+    return { rowCount: Number(rowCount), chunks };
+  });
 }
 
-function columnOf(
-  root: SchemaTree,
-  node: SchemaTree,
-  chunks: readonly Chunk[],
-  declared?: ColumnType,
-): Column {
-  const path = [root, node];
-  while (path.at(-1)!.children.length === 1) path.push(path.at(-1)!.children[0]);
-  const isFlat = isFlatColumn(path);
-  const leaf = path.at(-1)!.element;
-  const values = valueTypeOf(leaf, isFlat ? declared : declared?.element);
-  const integers = storedIntegersOf(leaf);
-  const listEnd = path.findLastIndex(isRepeated) + 1;
-  const elementLevel = getMaxDefinitionLevel(path.slice(0, listEnd));
+function columnOf(name: string, shape: Shape, groups: readonly RowGroup[]): Column {
+  const isFlat = shape.parts.length === 0;
   return {
-    name: node.element.name,
-    type: isFlat ? values : nestedTypeOf(path, values, declared),
+    name,
+    type: shape.type,
     // The nulls of a nested column include its empty lists.
-    hasOnlyNulls: isFlat && chunks.length > 0 && chunks.every((chunk) => chunk.hasOnlyNulls),
-    integerBytes: integers?.bytes,
-    *pages(file: Deno.FsFile, { keepsIntegers, list }: Reading = {}): Generator<Page> {
-      for (const chunk of chunks) {
-        const pages = chunkPages(file, chunk, path, keepsIntegers ? integers! : values);
-        const rows = isFlat ? pages : listPages(pages, elementLevel, list ?? new OpenVector());
-        yield* withRowCount(rows, chunk.rowCount);
+    hasOnlyNulls: isFlat && groups.length > 0 &&
+      groups.every((group) => chunkOf(group, shape)?.hasOnlyNulls),
+    *pages(file: Deno.FsFile, reading?: Reading): Generator<Page> {
+      for (const group of groups) {
+        const open = (leaf: Shape, type: ValueType): Iterator<LevelPage> =>
+          convertedPages(leafPages(file, group, leaf), (it) => convertedCells(it, leaf.type, type));
+        const rows = isFlat
+          ? leafPages(file, group, shape)
+          : nestedPages(shape, reading!.type, open, reading!.bytesMax);
+        yield* withRowCount(rows, group.rowCount);
       }
     },
   };
 }
 
-function isRepeated({ element }: SchemaTree): boolean {
-  return element.repetition_type === "REPEATED";
+function chunkOf({ chunks }: RowGroup, leaf: Shape): Chunk | undefined {
+  return chunks.get(JSON.stringify(leaf.path.at(-1)!.path));
 }
 
-/** A list is a repeated leaf, or an annotated group with one or two levels below it. */
-function nestedTypeOf(
-  [, ...nodes]: readonly SchemaTree[],
-  values: ValueType,
-  declared?: ColumnType,
-): ColumnType {
-  const { element, children } = nodes[0];
-  const annotation = element.logical_type?.type ?? element.converted_type ?? "struct";
-  if (children.length > 0 && annotation !== "LIST") return unsupported(annotation.toLowerCase());
-  const isNested = nodes.length > 3 || nodes.at(-1)!.children.length > 0 ||
-    nodes.filter(isRepeated).length !== 1;
-  if (isNested) return unsupported("list of nested values");
-  return {
-    name: `list of ${values.name}`,
-    kind: values.kind === "float" ? "vector" : "unsupported",
-    format: "BYTES",
-    element: values,
-    ...declared?.form && { form: declared.form },
-  };
+function leafPages(file: Deno.FsFile, group: RowGroup, leaf: Shape): Iterable<LevelPage> {
+  const { path, decode } = leaf;
+  const chunk = chunkOf(group, leaf);
+  if (chunk === undefined) return [];
+  const pages = chunkPages(file, chunk, path);
+  return decode === undefined ? pages : convertedPages(pages, decode);
 }
 
 /** Passes the pages on. A chunk with other than `rowCount` rows would shift the rows after it. */

@@ -1,208 +1,181 @@
-// Parquet's types of single values, and how each becomes cells without a loss.
-import type { DecodedArray, SchemaElement } from "hyparquet";
-import { parseFloat16 } from "hyparquet/src/convert.js";
-import { isAscii, isUtf8 } from "node:buffer";
-import { Cells } from "../cells.ts";
+// The type of a leaf of Parquet's schema, from its annotation, its physical type and its writer's schema.
+import type { SchemaElement } from "hyparquet";
+import { DECIMAL128_DIGITS_MAX } from "../../../tables/schema.ts";
+import { hasUnit, isInteger, type TypeName, widthOf } from "../../../tables/value_type.ts";
+import type { Cells } from "../cells.ts";
+import { type ColumnType, decimalType, INT128, timeType, UINT128, unsupported } from "../column.ts";
+import { gregorianCells, type LegacyCalendar } from "./spark_calendar.ts";
 import {
-  BOOLEAN,
-  BYTES,
-  type ColumnType,
-  DATE,
-  DECIMAL,
-  DURATION,
-  FLOAT16,
-  FLOAT32,
-  FLOAT64,
-  INTEGER,
-  ONLY_NULLS,
-  STRING,
-  TIME,
-  TIMESTAMP,
-  unsupported,
-  UUID,
-} from "../column.ts";
-import { integerCells, type Scale, signedInteger, WHOLE } from "../exact_numbers.ts";
+  bigEndianCells,
+  halfCells,
+  int96Cells,
+  intervalCells,
+  textCells,
+  unsignedCells,
+  uuidCells,
+  varyingCells,
+} from "./value_decoders.ts";
 
-export interface ValueType extends ColumnType {
-  /** Converts values of the physical type, among which is no null. */
-  encode(values: DecodedArray): Cells;
+export interface LeafType {
+  readonly type: ColumnType;
+  /** Converts cells of the physical type, unless they already are those of `type`. */
+  readonly decode?: (stored: Cells) => Cells;
 }
 
-const SECONDS_PER_DAY = 86_400;
-const NANOSECONDS_PER_DAY = 86_400_000_000_000n;
-/** The Julian day of 1970-01-01. */
-const EPOCH_DAY = 2_440_588n;
 const UNIT_DIGITS = { MILLIS: 3, MICROS: 6, NANOS: 9 } as const;
-const UUID_GROUPS = /^(.{8})(.{4})(.{4})(.{4})/;
 /** Arrow's widest decimal has 76 digits, and those of PostgreSQL have 1,000. */
 const SCALE_MAX = 1000;
-const INT128_BYTES = 16;
+
+const BYTES: LeafType = { type: { name: "bytes" }, decode: varyingCells };
+const TEXT: LeafType = { type: { name: "string" }, decode: textCells };
+const UUID: LeafType = { type: { name: "string", form: "uuid" }, decode: uuidCells };
+const HALF: LeafType = { type: { name: "float16" }, decode: halfCells };
 
 /** The types of values that have no annotation. */
-const PHYSICAL_TYPES: Readonly<Record<string, ValueType>> = {
-  BOOLEAN: { ...BOOLEAN, encode: (values) => integerCells(Uint8Array.from(values, Number), WHOLE) },
-  INT32: integers(32, true),
-  INT64: integers(64, true),
-  INT96: ticks({ ...TIMESTAMP, digits: 9 }, (all) => Array.from(all as bigint[], nanosecondsOf)),
-  FLOAT: { ...FLOAT32, encode: (values) => Cells.ofFloats(values as Float32Array) },
-  DOUBLE: { ...FLOAT64, encode: (values) => Cells.ofFloats(values as Float64Array) },
-  BYTE_ARRAY: { ...BYTES, encode: byteCells },
-  FIXED_LEN_BYTE_ARRAY: { ...BYTES, encode: byteCells },
+const PHYSICAL_TYPES: Readonly<Record<string, LeafType>> = {
+  BOOLEAN: { type: { name: "bool" } },
+  INT32: { type: { name: "int32" } },
+  INT64: { type: { name: "int64" } },
+  INT96: { type: { name: "timestamp", digits: UNIT_DIGITS.NANOS, isInferred: true } },
+  FLOAT: { type: { name: "float32" } },
+  DOUBLE: { type: { name: "float64" } },
+  BYTE_ARRAY: BYTES,
+  FIXED_LEN_BYTE_ARRAY: BYTES,
 };
 
-/**
- * Returns the type of a leaf of the schema. `declared` is its type in the writer's own schema, which
- * counts where Parquet has no annotation for it.
- */
-export function valueTypeOf(element: SchemaElement, declared?: ColumnType): ValueType {
+/** An annotation's type, and the physical types that it may annotate, as `physicalText()` writes them. */
+type Annotated = readonly [physical: RegExp, type: LeafType];
+
+const ANNOTATIONS: Readonly<Record<string, Annotated>> = {
+  STRING: [/BYTE_ARRAY/, TEXT],
+  UTF8: [/BYTE_ARRAY/, TEXT],
+  ENUM: [/BYTE_ARRAY/, TEXT],
+  JSON: [/BYTE_ARRAY/, TEXT],
+  GEOMETRY: [/^BYTE_ARRAY/, BYTES],
+  GEOGRAPHY: [/^BYTE_ARRAY/, BYTES],
+  UUID: [/\(16\)/, UUID],
+  FLOAT16: [/\(2\)/, HALF],
+  INTERVAL: [/\(12\)/, { type: { name: "duration", digits: 3 }, decode: intervalCells }],
+  DATE: [/INT32/, { type: { name: "date32" } }],
+  TIME_MILLIS: [/INT32/, { type: timeType(UNIT_DIGITS.MILLIS) }],
+  TIME_MICROS: [/INT64/, { type: timeType(UNIT_DIGITS.MICROS) }],
+  TIME_NANOS: [/INT64/, { type: timeType(UNIT_DIGITS.NANOS) }],
+  TIMESTAMP_MILLIS: [/INT64/, olderTimestamp(UNIT_DIGITS.MILLIS)],
+  TIMESTAMP_MICROS: [/INT64/, olderTimestamp(UNIT_DIGITS.MICROS)],
+  NULL: [/./, { type: { name: "null" } }],
+};
+
+/** `declared` is the leaf's type in the writer's own schema. */
+export function leafTypeOf(
+  element: SchemaElement,
+  declared?: ColumnType,
+  calendar?: LegacyCalendar,
+): LeafType {
   const stored = storedTypeOf(element);
-  if (declared === undefined) return stored;
-  if (stored.name === declared.name) {
-    const { zone, form } = declared;
-    const isInstant = zone !== undefined && stored.hasZone !== false;
-    if (isInstant || form !== undefined) {
-      return { ...stored, ...isInstant ? { zone } : { form: form! } };
-    }
-  }
-  if (stored.name === BYTES.name) return fixedBytesAs(declared, element.type_length) ?? stored;
-  // fastparquet annotates a duration as a time of day, in microseconds whatever its unit was.
-  if (declared.name === DURATION.name && element.converted_type === "TIME_MICROS") {
-    return ticks({ ...DURATION, digits: UNIT_DIGITS.MICROS });
-  }
-  if (stored.name !== INTEGER.name) return stored;
-  if (declared.kind === "unsupported") return { ...declared, encode: byteCells };
-  return declared.digits !== undefined && declared.name !== DECIMAL.name ? ticks(declared) : stored;
+  const leaf = declared === undefined ? stored : refined(stored, declared, element);
+  const { type } = leaf;
+  const isInt96 = element.type === "INT96";
+  const decode = isInt96 ? (cells: Cells) => int96Cells(cells, type.digits!) : leaf.decode;
+  // Spark's timestamps without a zone never use its legacy calendar.
+  const isLegacy = isInt96
+    ? calendar?.hasInt96
+    : calendar?.hasOthers && (type.name === "date32" || type.zone !== undefined);
+  if (!isLegacy) return { type, ...decode && { decode } };
+  return {
+    type,
+    decode: (cells) => gregorianCells(decode?.(cells) ?? cells, type, calendar!.isUtc),
+  };
 }
 
-/** Returns the type that leaves a leaf's integers or booleans as they are, and their width. */
-export function storedIntegersOf({ type }: SchemaElement): ValueType & { bytes: number } | null {
-  if (type !== "INT32" && type !== "INT64" && type !== "BOOLEAN") return null;
-  const format = type === "INT64" ? type : "INT32";
-  const encode = (values: DecodedArray): Cells =>
-    Cells.sharing(format, Array.isArray(values) ? new Int32Array(values) : values);
-  return { ...INTEGER, format, encode, bytes: type === "INT64" ? 8 : 4 };
+/** Returns the name of a node's annotation. Older files have only a converted type. */
+export function annotationOf(element: SchemaElement): string | undefined {
+  const { logical_type: logical, converted_type: converted } = element;
+  return logical?.type ?? converted ?? (logical && "an unknown annotation");
 }
 
-/** Older files have only a converted type. */
-function storedTypeOf(element: SchemaElement): ValueType {
-  const { type: physical = "unknown", logical_type: logical } = element;
+function storedTypeOf(element: SchemaElement): LeafType {
+  const annotation = annotationOf(element);
+  const physical = physicalText(element);
+  if (annotation === undefined) {
+    return PHYSICAL_TYPES[element.type ?? ""] ?? { type: unsupported(physical) };
+  }
+  const [pattern, type] = annotatedOf(element, annotation) ?? [];
+  return pattern?.test(physical) ? type! : { type: unsupported(`${annotation} on ${physical}`) };
+}
+
+function physicalText({ type, type_length: length }: SchemaElement): string {
+  return type === "FIXED_LEN_BYTE_ARRAY" ? `${type}(${length})` : type ?? "an unknown type";
+}
+
+function annotatedOf(element: SchemaElement, annotation: string): Annotated | undefined {
+  const { logical_type: logical } = element;
   if (logical?.type === "TIMESTAMP") {
-    const hasZone = logical.isAdjustedToUTC;
-    return ticks({ ...TIMESTAMP, digits: UNIT_DIGITS[logical.unit], hasZone });
+    const zone = logical.isAdjustedToUTC ? { zone: "UTC" } : {};
+    // Twelve bytes are a little-endian integer too.
+    const type = { name: "timestamp", digits: UNIT_DIGITS[logical.unit], ...zone } as const;
+    return [/INT64|\(12\)/, { type }];
   }
-  if (logical?.type === "TIME") return ticks({ ...TIME, digits: UNIT_DIGITS[logical.unit] });
-  if (logical?.type === "DECIMAL") return decimals(logical.scale, logical.precision);
-  if (logical?.type === "INTEGER") return integers(logical.bitWidth, logical.isSigned);
-  const annotation: string | undefined = logical?.type ?? element.converted_type;
-  if (annotation === undefined) return PHYSICAL_TYPES[physical] ?? refused(physical);
-  if (annotation === "DECIMAL") return decimals(element.scale ?? 0, element.precision);
-  const [, unsigned, bits] = /^(U?)INT_(\d+)$/.exec(annotation) ?? [];
-  if (bits !== undefined) return integers(Number(bits), unsigned === "");
-  return ANNOTATED_TYPES[annotation] ?? refused(annotation);
+  if (logical?.type === "TIME") return ANNOTATIONS[`TIME_${logical.unit}`];
+  if (logical?.type === "DECIMAL") return decimals(element, logical.scale, logical.precision);
+  if (annotation === "DECIMAL") return decimals(element, element.scale ?? 0, element.precision);
+  const name = logical?.type === "INTEGER"
+    ? `${logical.isSigned ? "" : "u"}int${logical.bitWidth}`
+    : annotation.replace("_", "").toLowerCase();
+  const isInteger = /^u?int(?:8|16|32|64)$/.test(name);
+  return isInteger
+    ? [/INT32|INT64/, { type: { name: name as TypeName } }]
+    : ANNOTATIONS[annotation];
+}
+
+/** The format defines these as UTC, but some writers have used them for local times too. */
+function olderTimestamp(digits: number): LeafType {
+  return { type: { name: "timestamp", digits, zone: "UTC", isInferred: true } };
+}
+
+function decimals(element: SchemaElement, digits: number, precision?: number): Annotated {
+  const type = digits >= 0 && digits <= SCALE_MAX
+    ? decimalType(precision || DECIMAL128_DIGITS_MAX, digits)
+    : unsupported(`decimal with a scale of ${digits}`);
+  const decode = (cells: Cells): Cells => bigEndianCells(cells, widthOf(type));
+  return [/INT32|INT64|BYTE_ARRAY/, /^INT/.test(element.type!) ? { type } : { type, decode }];
+}
+
+/** Adds what the writer's schema says, where Parquet has no annotation for it. */
+function refined(stored: LeafType, declared: ColumnType, element: SchemaElement): LeafType {
+  const { type } = stored;
+  if (type.unsupported !== undefined) return stored;
+  if (type.name === "timestamp" && declared.name === type.name) {
+    return { type: refinedTimestamp(type, declared, element.type === "INT96") };
+  }
+  if (type.name === declared.name && declared.form === "large") {
+    return { ...stored, type: { ...type, form: "large" } };
+  }
+  if (type.name === "bytes") return fixedBytesAs(declared, physicalText(element)) ?? stored;
+  // fastparquet annotates a duration as a time of day, in microseconds whatever its unit was.
+  if (declared.name === "duration" && element.converted_type === "TIME_MICROS") {
+    return { type: { name: "duration", digits: UNIT_DIGITS.MICROS } };
+  }
+  const isTicks = declared.name === "date64" || hasUnit(declared) && declared.digits !== undefined;
+  const isOther = isTicks || declared.unsupported !== undefined;
+  return isInteger(type) && isOther ? { type: declared } : stored;
+}
+
+function refinedTimestamp(stored: ColumnType, declared: ColumnType, isInt96: boolean): ColumnType {
+  const { zone: storedZone, ...type } = stored;
+  const zone = stored.isInferred ? declared.zone : storedZone && (declared.zone ?? storedZone);
+  return {
+    ...type,
+    ...isInt96 && { digits: declared.digits ?? type.digits! },
+    ...zone && { zone },
+  };
 }
 
 /** Returns the declared type if it is stored as plain bytes of this length. */
-function fixedBytesAs(declared: ColumnType, length?: number): ValueType | null {
-  if (declared.name === FLOAT16.name && length === 2) return ANNOTATED_TYPES.FLOAT16;
-  if (length !== INT128_BYTES) return null;
-  if (declared.name === UUID.name) return ANNOTATED_TYPES.UUID;
-  if (declared.bits !== 8 * INT128_BYTES) return null;
+function fixedBytesAs(declared: ColumnType, physical: string): LeafType | null {
+  if (declared.name === "float16" && physical.endsWith("(2)")) return HALF;
+  if (!physical.endsWith("(16)")) return null;
+  if (declared.form === "uuid") return UUID;
   // Polars stores these integers in little-endian order, unlike Parquet's decimals.
-  const integerOf = (bytes: Uint8Array): bigint => {
-    const value = signedInteger(bytes.toReversed());
-    return declared.isSigned ? value : BigInt.asUintN(8 * INT128_BYTES, value);
-  };
-  return {
-    ...declared,
-    encode: (values) => integerCells((values as Uint8Array[]).map(integerOf), WHOLE),
-  };
-}
-
-function integers(bits: number, isSigned: boolean): ValueType {
-  const unsigned = (values: DecodedArray): DecodedArray =>
-    values instanceof BigInt64Array
-      ? new BigUint64Array(values)
-      : new Uint32Array(values as Int32Array);
-  return {
-    ...INTEGER,
-    bits,
-    isSigned,
-    encode: (values) => integerCells(isSigned ? values : unsigned(values), WHOLE),
-  };
-}
-
-const TEXT: ValueType = { ...STRING, encode: textCells };
-
-const ANNOTATED_TYPES: Readonly<Record<string, ValueType>> = {
-  STRING: TEXT,
-  UTF8: TEXT,
-  ENUM: TEXT,
-  JSON: TEXT,
-  UUID: { ...UUID, encode: uuidCells },
-  DATE: {
-    ...DATE,
-    encode: (days) =>
-      integerCells(new Float64Array(days as Int32Array).map((day) => day * SECONDS_PER_DAY), WHOLE),
-  },
-  TIME_MILLIS: ticks({ ...TIME, digits: UNIT_DIGITS.MILLIS }),
-  TIME_MICROS: ticks({ ...TIME, digits: UNIT_DIGITS.MICROS }),
-  TIMESTAMP_MILLIS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MILLIS }),
-  TIMESTAMP_MICROS: ticks({ ...TIMESTAMP, digits: UNIT_DIGITS.MICROS }),
-  FLOAT16: {
-    ...FLOAT16,
-    encode: (values) => Cells.ofFloats(Float32Array.from(values, (half) => parseFloat16(half)!)),
-  },
-  NULL: { ...ONLY_NULLS, encode: byteCells },
-};
-
-function refused(name: string): ValueType {
-  return { ...unsupported(name.toLowerCase()), encode: byteCells };
-}
-
-/** Returns a time or a duration, whose integers become seconds. */
-function ticks(
-  type: ColumnType,
-  ticksOf: (values: DecodedArray) => DecodedArray = (values) => values,
-): ValueType {
-  const scale: Scale = { digits: type.digits!, isTrimmed: true };
-  return { ...type, encode: (values) => integerCells(ticksOf(values), scale) };
-}
-
-function decimals(digits: number, precision?: number): ValueType {
-  if (!(digits >= 0 && digits <= SCALE_MAX)) return refused(`decimal with a scale of ${digits}`);
-  const scale: Scale = { digits, isTrimmed: false };
-  return {
-    ...DECIMAL,
-    digits,
-    ...precision && { precision },
-    encode: (values) =>
-      integerCells(Array.isArray(values) ? values.map(signedInteger) : values, scale),
-  };
-}
-
-/** Converts Spark's timestamp, which is a Julian day above 64 bits of nanoseconds. */
-function nanosecondsOf(value: bigint): bigint {
-  const inDay = BigInt.asUintN(64, value);
-  if (inDay >= NANOSECONDS_PER_DAY) throw new Error("a timestamp's time of day is out of range");
-  return ((value >> 64n) - EPOCH_DAY) * NANOSECONDS_PER_DAY + inDay;
-}
-
-function byteCells(values: DecodedArray): Cells {
-  const cells = new Cells("BYTES");
-  for (const value of values) cells.addBytes(value);
-  return cells;
-}
-
-function textCells(values: DecodedArray): Cells {
-  const cells = byteCells(values);
-  if (isAscii(cells.encoded) || (values as Uint8Array[]).every((text) => isUtf8(text))) {
-    return cells;
-  }
-  throw new Error("a string is not valid UTF-8");
-}
-
-function uuidCells(values: DecodedArray): Cells {
-  const cells = new Cells("BYTES");
-  for (const value of values) cells.addText(value.toHex().replace(UUID_GROUPS, "$1-$2-$3-$4-"));
-  return cells;
+  if (declared === UINT128) return { type: declared, decode: unsignedCells };
+  return declared === INT128 ? { type: declared } : null;
 }

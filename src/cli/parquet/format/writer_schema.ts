@@ -5,6 +5,8 @@ import { arrowTypes } from "./arrow_schema.ts";
 import { pandasTypes, parsePandasMetadata, rangeColumns } from "./pandas_columns.ts";
 import { sparkTypes } from "./spark_schema.ts";
 
+export const SPARK_SCHEMA_KEY = "org.apache.spark.sql.parquet.row.metadata";
+
 export interface WriterSchema {
   /** These include partition columns, which the file does not store. */
   readonly types: ReadonlyMap<string, ColumnType>;
@@ -22,10 +24,16 @@ export function writerSchemaOf(metadata: FileMetaData): WriterSchema {
   // Arrow's types win, because a table keeps pandas' metadata when its columns are converted.
   const types = new Map([
     ...pandas?.types ?? [],
-    ...parsed(metadata, "org.apache.spark.sql.parquet.row.metadata", sparkTypes) ?? [],
+    ...parsed(metadata, SPARK_SCHEMA_KEY, sparkTypes) ?? [],
     ...parsed(metadata, "ARROW:schema", arrowTypes) ?? [],
   ]);
   return { types, generated: pandas?.generated ?? [] };
+}
+
+/** Returns an entry of the footer, which may be empty. */
+export function valueOf(metadata: FileMetaData, key: string): string | undefined {
+  const pair = metadata.key_value_metadata?.find((it) => it.key === key);
+  return pair && (pair.value ?? "");
 }
 
 function parsed<Result>(
@@ -33,7 +41,7 @@ function parsed<Result>(
   key: string,
   parse: (value: string) => Result,
 ): Result | null {
-  const value = metadata.key_value_metadata?.find((pair) => pair.key === key)?.value;
+  const value = valueOf(metadata, key);
   try {
     return value ? parse(value) : null;
   } catch (cause) {

@@ -1,15 +1,16 @@
 // Writes the reply of TABLE.GET with WITHVERSION as one JSON object, and adds each row's status.
 //
 // The reply is `[rows, version]`. A row is nil, or a map that ends with its status if it has live
-// columns. Only rows are maps.
+// columns. Its values may be maps too.
 import { latin1 } from "../../../bytes/latin1.ts";
 import { BARE_FRAME, JsonWriter } from "../../../protocol/json_writer.ts";
 import type { ReplyBuffer } from "../../../protocol/reply_buffer.ts";
 import { STATUS_COLUMN } from "../../../tables/schema.ts";
 
-/** The depths of the version, and of a row. */
+/** The depths of the version, of a row, and of its names and values. */
 const VERSION_DEPTH = 1;
 const ROW_DEPTH = 2;
+const CELL_DEPTH = 3;
 const UNKNOWN = 0;
 const FOUND = 1;
 const STATUS_START: number = STATUS_COLUMN.charCodeAt(0);
@@ -40,7 +41,7 @@ export class RowsWriter extends JsonWriter {
   }
 
   override map(count: number): void {
-    this.statuses.push(FOUND);
+    if (this.depth === ROW_DEPTH) this.statuses.push(FOUND);
     super.map(count);
   }
 
@@ -50,7 +51,8 @@ export class RowsWriter extends JsonWriter {
   }
 
   override bulk(bytes: Uint8Array, start: number, end: number): void {
-    this.#isStatusNext = end - start === STATUS_COLUMN.length && bytes[start] === STATUS_START &&
+    this.#isStatusNext = this.depth === CELL_DEPTH && end - start === STATUS_COLUMN.length &&
+      bytes[start] === STATUS_START &&
       latin1(bytes.subarray(start, end)) === STATUS_COLUMN;
     super.bulk(bytes, start, end);
   }

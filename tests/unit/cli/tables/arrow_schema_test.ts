@@ -1,7 +1,8 @@
 // The types in Arrow's schema, and what they make of Parquet's plain integers and bytes.
 import assert from "node:assert/strict";
 import { arrowTypes } from "../../../../src/cli/parquet/format/arrow_schema.ts";
-import { valueTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
+import { nameOf } from "../../../../src/cli/parquet/column.ts";
+import { leafTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 /** From pyarrow: duration[ms], timestamp[s, UTC], date64, time32, UUID, a list and a category. */
@@ -20,17 +21,15 @@ const SCHEMA =
 Deno.test("arrowTypes() gives the unit to the times that arrow-rs stores as plain integers", () => {
   const types = arrowTypes(SCHEMA);
   assert.deepEqual(
-    Array.from(types, ([column, { name }]) => `${column} ${name}`),
-    ["a duration", "b timestamp", "c date", "d time", "e UUID", "f list", "g string"],
+    Array.from(types.values(), nameOf),
+    ["duration[ms]", "timestamp[s, UTC]", "date64", "time32[s]", "string", "int8[]", "string"],
   );
-  const texts = ["a", "b", "c"].map((name) =>
-    valueTypeOf({ name, type: "INT64" }, types.get(name)).encode(BigInt64Array.of(86_400_000n))
-      .textOf(0)
+  const names = ["a", "b", "c"].map((name) =>
+    nameOf(leafTypeOf({ name, type: "INT64" }, types.get(name)).type)
   );
-  assert.deepEqual(texts, ["86400", "86400000", "86400"]);
-  assert.equal(valueTypeOf({ name: "d", type: "INT32" }, types.get("d")).kind, "unsupported");
+  assert.deepEqual(names, ["duration[ms]", "timestamp[s, UTC]", "date64"]);
   const fixed = { name: "e", type: "FIXED_LEN_BYTE_ARRAY", type_length: 16 } as const;
-  assert.equal(valueTypeOf(fixed, types.get("e")).name, "UUID");
+  assert.equal(leafTypeOf(fixed, types.get("e")).type.form, "uuid");
 });
 
 Deno.test("arrowTypes() returns types or names the fault if its message is damaged", () => {

@@ -7,9 +7,9 @@ import {
   decompressFramesOrBlock,
 } from "../../../../src/cli/parquet/format/lz4_blocks.ts";
 import { valueReader } from "../../../../src/cli/parquet/format/page_values.ts";
-import { valueTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
-import { listPages } from "../../../../src/cli/parquet/format/list_pages.ts";
-import { OpenVector } from "../../../../src/cli/parquet/open_vector.ts";
+import { nestedPages } from "../../../../src/cli/parquet/format/nested_pages.ts";
+import { leafTypeOf } from "../../../../src/cli/parquet/format/value_types.ts";
+import type { Shape } from "../../../../src/cli/parquet/format/column_shape.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 
 /** Returns a block with the literals, a match that repeats the last 20 times, and a final 7. */
@@ -73,18 +73,44 @@ Deno.test("valueReader() refuses a page that does not hold its values", () => {
 });
 
 Deno.test("a string must be UTF-8", () => {
-  const type = valueTypeOf({ name: "x", type: "BYTE_ARRAY", converted_type: "UTF8" });
-  assert.throws(() => type.encode([Uint8Array.of(0xc3), Uint8Array.of(0xa9)]), /not valid UTF-8/);
+  const { decode } = leafTypeOf({ name: "x", type: "BYTE_ARRAY", converted_type: "UTF8" });
+  assert.throws(() => decode!(Cells.sharing(Uint8Array.of(0xc3, 0xa9))), /not valid UTF-8/);
 });
 
-Deno.test("listPages() refuses a list that is both empty and continued", () => {
-  for (const levels of [[1, 2], [2, 1]]) {
-    const page = {
-      cells: Cells.ofFloats(Float32Array.of(1, 2)),
+Deno.test("nestedPages() refuses levels that contradict each other", () => {
+  const leaf: Shape = {
+    type: { name: "float32" },
+    definition: 2,
+    repetition: 0,
+    parts: [],
+    path: [],
+  };
+  const fields = ["key", "value"].map((name) => ({ name, type: leaf.type }));
+  const type = { name: "map", fields } as const;
+  const map: Shape = { type, definition: 1, repetition: 1, parts: [leaf, leaf], path: [] };
+  /** Takes each leaf's definition levels and repetition levels. */
+  const read = (...leaves: [number[], number[]][]): unknown => {
+    const pages = leaves.map(([definitions, repetitions]) => ({
+      cells: Cells.zeros(4, definitions.length),
       indexes: null,
-      definitionLevels: Int32Array.from(levels),
-      repetitionLevels: Int32Array.of(0, 1),
-    };
-    assert.throws(() => [...listPages([page], 2, new OpenVector())], /belongs to no list/);
+      definitionLevels: Int32Array.from(definitions),
+      repetitionLevels: Int32Array.from(repetitions),
+    }));
+    return [...nestedPages(map, type, () => [pages.shift()!].values(), 100)];
+  };
+  const pair: [number[], number[]] = [[2, 2], [0, 1]];
+  read(pair, pair);
+  const wrong: [number[], number[]][] = [
+    [[1, 2], [0, 1]],
+    [[2, 1], [0, 1]],
+    [[2, 2], [1, 1]],
+    [[2, 2], [0, 0]],
+    [[2], [0]],
+    [[0], [0]],
+    [[2, 2, 2], [0, 1, 0]],
+  ];
+  for (const levels of wrong) {
+    assert.throws(() => read(levels, pair), /its levels do not describe/);
+    assert.throws(() => read(pair, levels), /its levels do not describe/);
   }
 });

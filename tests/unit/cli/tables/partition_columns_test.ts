@@ -15,8 +15,8 @@ function typesOf(writer: string, ...texts: string[]): (string | null)[] {
 }
 
 Deno.test("partitionColumns() knows each writer's name for a null", () => {
-  assert.deepEqual(typesOf("DuckDB version v1.1.3", "NULL", "1"), [null, "integer"]);
-  assert.deepEqual(typesOf("parquet-cpp", "_NULL_", "1"), [null, "integer"]);
+  assert.deepEqual(typesOf("DuckDB version v1.1.3", "NULL", "1"), [null, "int64"]);
+  assert.deepEqual(typesOf("parquet-cpp", "_NULL_", "1"), [null, "int64"]);
   assert.deepEqual(typesOf("parquet-mr", "NULL", "1"), ["string", "string"]);
   assert.deepEqual(typesOf("DuckDB", "NULL", "__HIVE_DEFAULT_PARTITION__"), ["string", null]);
 });

@@ -1,40 +1,34 @@
 // The exact text of integers, decimals and times, which are all integers with a scale.
 import { INTEGER_BYTES_MAX, writeInteger } from "../../bytes/number_format.ts";
-import { Cells } from "./cells.ts";
+import { isDecimal, type ValueType } from "../../tables/value_type.ts";
+import { digitsOf } from "../parquet/cell_conversion.ts";
+import { Cells, VARYING } from "../parquet/cells.ts";
+import { hasSign, integerOf, smallIntegerOf } from "../parquet/integer_cells.ts";
 
 const ZERO = 48;
 const POINT = 46;
 const MINUS = 45;
-/** An int64 whose high word is below this in size is exact as a double. */
-const SAFE_HIGH_END = 2 ** 21 - 1;
+const SECONDS_PER_DAY = 86_400;
 
 /** How the integers of a column are written. */
-export interface Scale {
+interface Scale {
   /** The number of digits after the point. */
   readonly digits: number;
   /** Whether the fraction loses its trailing zeros. */
   readonly isTrimmed: boolean;
 }
 
-export const WHOLE: Scale = { digits: 0, isTrimmed: false };
-
-export function integerCells(values: ArrayLike<number | bigint>, scale: Scale): Cells {
-  const cells = new Cells("BYTES", values.length * INTEGER_BYTES_MAX);
-  if (values instanceof BigInt64Array) {
-    // Reading the two words avoids the allocation of a BigInt.
-    const words = new Int32Array(values.buffer, values.byteOffset, 2 * values.length);
-    for (let i = 0; i < values.length; i++) {
-      const high = words[2 * i + 1];
-      const isSafe = Math.abs(high) < SAFE_HIGH_END;
-      addInteger(cells, isSafe ? high * 2 ** 32 + (words[2 * i] >>> 0) : values[i], scale);
-    }
-  } else for (let i = 0; i < values.length; i++) addInteger(cells, values[i], scale);
-  return cells;
-}
-
-/** Returns the value of big-endian bytes in two's complement. */
-export function signedInteger(bytes: Uint8Array): bigint {
-  return BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toHex()}`));
+/** A time becomes its seconds. */
+export function numberTexts(cells: Cells, type: ValueType): Cells {
+  const texts = new Cells(VARYING, cells.count * INTEGER_BYTES_MAX);
+  const scale: Scale = { digits: digitsOf(type), isTrimmed: !isDecimal(type) };
+  const isSigned = hasSign(cells, type);
+  const factor = type.name === "date32" ? SECONDS_PER_DAY : 1;
+  for (let i = 0; i < cells.count; i++) {
+    const small = smallIntegerOf(cells, i, isSigned) * factor;
+    addInteger(texts, Number.isNaN(small) ? integerOf(cells, i, isSigned) : small, scale);
+  }
+  return texts;
 }
 
 function addInteger(cells: Cells, value: number | bigint, scale: Scale): void {

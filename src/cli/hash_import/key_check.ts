@@ -1,19 +1,20 @@
 // The first pass over a table, which checks its keys before anything is written.
-import { isAllowed } from "./allowed_checks.ts";
 import { KEY_BYTES_BOUND } from "../../limits.ts";
-import type { ProgressLine } from "../transfer/progress_line.ts";
+import { isDecimal, isFloat, isScalar } from "../../tables/value_type.ts";
 import type { Cells } from "../parquet/cells.ts";
-import type { ColumnType } from "../parquet/column.ts";
-import { haveCommonType } from "../parquet/common_type.ts";
-import { KeyParts } from "./key_parts.ts";
-import type { KeyTemplate } from "./key_template.ts";
-import { LatestRows } from "./latest_rows.ts";
 import type { ParquetDataset, Slice } from "../parquet/parquet_dataset.ts";
-import type { TableOptions } from "./table_options.ts";
-import { ValueSet } from "./value_set.ts";
+import { isAllowed } from "../rows/allowed_checks.ts";
+import { checkTies, keyTypeError, REPEATED, shown } from "../rows/key_errors.ts";
+import type { KeyTemplate } from "../rows/key_template.ts";
+import { LatestRows } from "../rows/latest_rows.ts";
+import { joinedOrder, orderViews } from "../rows/row_order.ts";
+import type { TableOptions } from "../rows/table_options.ts";
+import { ValueSet } from "../rows/value_set.ts";
+import type { ProgressLine } from "../transfer/progress_line.ts";
+import { fieldView, isFieldType } from "./field_cells.ts";
+import { KeyParts } from "./key_parts.ts";
 
 const SLICE_BYTES = 262_144;
-const SHOWN_KEY_LENGTH_MAX = 200;
 
 export interface TableKeys {
   readonly all: ValueSet;
@@ -34,16 +35,19 @@ export function checkKeys(
   line: ProgressLine,
 ): TableKeys {
   for (const column of template.columns) checkKeyType(table, column);
-  if (latest !== undefined) table.checkTypes(latest);
-  const rows = latest === undefined ? null : new LatestRows(latest, table.typesOf(latest));
-  const names = latest === undefined ? template.columns : [...template.columns, latest];
+  const rows = latest === undefined ? null : new LatestRows();
+  const views = [
+    ...template.columns.map((name) => fieldView(table, name)),
+    ...orderViews(table, latest ?? []),
+  ];
   const all = new ValueSet();
   const parts = new KeyParts(template.columns.length);
-  for (const slice of table.slices(names, SLICE_BYTES, Infinity)) {
+  for (const slice of table.slices(views, SLICE_BYTES, Infinity)) {
     for (const [i, column] of template.columns.entries()) {
       checkNulls(slice, column, slice.columns[i]);
     }
     const keys = template.render(slice.columns);
+    const order = rows && joinedOrder(slice.columns.slice(template.columns.length));
     for (let row = 0; row < slice.count; row++) {
       if (keys.endOf(row) - keys.startOf(row) > KEY_BYTES_BOUND) {
         throw keyError(keys, slice, row, `is longer than ${KEY_BYTES_BOUND} bytes`);
@@ -53,7 +57,7 @@ export function checkKeys(
       if (all.size > countBefore) parts.add(key, slice.columns, row);
       else if (!parts.matches(key, slice.columns, row)) throw keyError(keys, slice, row, AMBIGUOUS);
       else if (rows === null) throw keyError(keys, slice, row, REPEATED);
-      rows?.add(key, slice.rowInTable + row, slice.columns.at(-1)!, row);
+      rows?.add(key, slice.rowInTable + row, order!, row);
     }
     line.show(`checking the keys: ${Math.floor(100 * slice.rowInTable / table.rowCount)} %`);
   }
@@ -65,43 +69,19 @@ export function checkKeys(
   return { all, keptRows, tieCount: rows?.tieCount ?? 0 };
 }
 
-export const REPEATED: string = "is repeated: add a column to --key, " +
-  "or keep each key's row with the greatest value with --latest COLUMN";
 const AMBIGUOUS = "is also the key of an earlier row with other values in its columns: " +
   "separate the columns in --key with a character that their values lack";
 
-/** The order of a folder's files says nothing about their age. */
-export function checkTies(
-  table: ParquetDataset,
-  rows: LatestRows,
-  textOf: (key: number) => string,
-): void {
-  for (const { key, firstRow, lastRow } of rows.ties()) {
-    const first = table.pathOf(firstRow);
-    const last = table.pathOf(lastRow);
-    if (first === last) continue;
-    throw new Error(
-      `the key ${shown(textOf(key))} has its latest value both in ` +
-        `${first} and in ${last}: remove the outdated file, or pass --allow ties to keep the latter's row`,
-    );
-  }
-}
-
 function checkKeyType(table: ParquetDataset, column: string): void {
-  const type = table.typesOf(column).find(({ kind }) => /float|vector|unsupported/.test(kind));
-  if (type === undefined) {
-    // Decimals of different scales would give one entity several keys.
-    const scaleOf = ({ name, digits }: ColumnType): number => name === "decimal" ? digits! : 0;
-    return table.checkTypes(column, (a, b) => haveCommonType(a, b) && scaleOf(a) === scaleOf(b));
-  }
-  throw keyTypeError(column, type);
-}
-
-export function keyTypeError(column: string, type: ColumnType): Error {
-  const hint = type.kind === "float" ? " (pandas turns integers with nulls into floats)" : "";
-  return new Error(
-    `the key's column ${JSON.stringify(column)} has the type ${type.name}${hint}: ` +
-      "convert it to integers or strings",
+  const types = table.typesOf(column);
+  const refused = types.find((type) => isFloat(type) || !isScalar(type) || !isFieldType(type));
+  if (refused !== undefined) throw keyTypeError(column, refused);
+  table.typeOf(column);
+  // Decimals of different scales would give one entity several keys.
+  if (new Set(types.map((type) => isDecimal(type) ? type.digits : 0)).size === 1) return;
+  throw new Error(
+    `the key's column ${JSON.stringify(column)} has the types ${table.typeNameOf(column)}: ` +
+      "convert it to one scale",
   );
 }
 
@@ -114,10 +94,6 @@ function checkNulls(slice: Slice, column: string, cells: Cells): void {
 
 function keyError(keys: Cells, slice: Slice, row: number, problem: string): Error {
   return new Error(`the key ${shown(keys.textOf(row))} in ${place(slice, row)} ${problem}`);
-}
-
-export function shown(key: string): string {
-  return JSON.stringify(key.slice(0, SHOWN_KEY_LENGTH_MAX));
 }
 
 function place({ path, rowInFile }: Slice, row: number): string {

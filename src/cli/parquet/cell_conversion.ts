@@ -1,0 +1,116 @@
+// Converts a file's cells exactly into those of a type that its column shares with other files.
+import { numberReader } from "../../tables/number_values.ts";
+import { decimalText, timeText } from "../../tables/value_text.ts";
+import {
+  isDate,
+  isFloat,
+  isScalar,
+  isUnsigned,
+  typeText,
+  type ValueType,
+  VARIABLE,
+  widthOf,
+} from "../../tables/value_type.ts";
+import { Cells } from "./cells.ts";
+import { type Column, mapCells, type Reading } from "./column.ts";
+import { hasSign, integerCells, integerOf } from "./integer_cells.ts";
+
+const SECONDS_PER_DAY = 86_400n;
+const DATE64_DIGITS = 3;
+
+/** A value that a type cannot hold exactly. */
+export class UnfitValue extends Error {
+  constructor(value: bigint, from: ValueType, to: ValueType) {
+    const isTime = isDate(from) || from.name === "timestamp";
+    const text = isTime ? timeText(from, value) : decimalText(value, from.digits ?? 0);
+    super(`the value ${text} does not fit ${typeText(to)}`);
+  }
+}
+
+/** Returns a column with the values of another as a type that holds its type. */
+export function readAs(column: Column, reading: Reading): Column {
+  const { type } = reading;
+  return isScalar(column.type)
+    ? { ...mapCells(column, (cells) => convertedCells(cells, column.type, type)), type }
+    : { ...column, type, pages: (file) => column.pages(file, reading) };
+}
+
+/** Returns cells that each start with the bytes that a table stores for `to`. Throws an `UnfitValue`. */
+export function convertedCells(cells: Cells, from: ValueType, to: ValueType): Cells {
+  if (widthOf(to) === VARIABLE || from.name === "null") return cells;
+  if (isFloat(to)) return from.name === to.name ? cells : floatCells(cells, from, to);
+  if (from.name === to.name && from.digits === to.digits) {
+    if (cells.width === Math.max(4, widthOf(to))) return cells;
+  }
+  const scaled = scaledCells(cells, from, to);
+  const fail = (i: number): Error =>
+    new UnfitValue(integerOf(cells, i, hasSign(cells, from)), from, to);
+  return resized(scaled, hasSign(scaled, from), to, fail);
+}
+
+/** Returns the integers in the unit of `to`, in cells of any width. Their sign is that for `from`. */
+export function scaledCells(cells: Cells, from: ValueType, to: ValueType): Cells {
+  const digits = digitsOf(to) - digitsOf(from);
+  const scale = 10n ** BigInt(Math.abs(digits));
+  const factor = (digits > 0 ? scale : 1n) * (from.name === "date32" ? SECONDS_PER_DAY : 1n);
+  const divisor = (digits < 0 ? scale : 1n) * (to.name === "date32" ? SECONDS_PER_DAY : 1n);
+  if (factor === divisor) return cells;
+  const isSigned = hasSign(cells, from);
+  const values: bigint[] = [];
+  for (let i = 0; i < cells.count; i++) {
+    const value = integerOf(cells, i, isSigned);
+    const product = value * factor;
+    if (divisor > 1n && product % divisor !== 0n) throw new UnfitValue(value, from, to);
+    values.push(divisor > 1n ? product / divisor : product);
+  }
+  return integerCells(values);
+}
+
+/** Returns the digits after the point of a decimal, or of a time's seconds. */
+export function digitsOf({ name, digits = 0 }: ValueType): number {
+  return name === "date64" ? DATE64_DIGITS : digits;
+}
+
+function resized(
+  { view, width, count }: Cells,
+  isSigned: boolean,
+  to: ValueType,
+  fail: (index: number) => Error,
+): Cells {
+  const result = Cells.zeros(Math.max(4, widthOf(to)), count);
+  const last = result.width - 4;
+  const spareBits = Math.max(0, 32 - 8 * widthOf(to));
+  const keepsSign = !isUnsigned(to);
+  for (let i = 0; i < count; i++) {
+    const start = i * width;
+    const fill = isSigned ? view.getInt32(start + width - 4, true) >> 31 : 0;
+    let word = 0;
+    for (let at = 0; at <= last; at += 4) {
+      word = at < width ? view.getInt32(start + at, true) : fill;
+      result.view.setInt32(i * result.width + at, word, true);
+    }
+    // The bits above the type's value must all repeat the sign.
+    const rest = keepsSign ? word >> 31 - spareBits : fill || spareBits && word >>> 32 - spareBits;
+    let fits = rest === (keepsSign ? fill : 0);
+    for (let at = last + 4; at < width; at += 4) fits &&= view.getInt32(start + at, true) === fill;
+    if (!fits) throw fail(i);
+  }
+  return result;
+}
+
+function floatCells(cells: Cells, from: ValueType, to: ValueType): Cells {
+  const Floats = widthOf(to) === 8 ? Float64Array : widthOf(to) === 4 ? Float32Array : Float16Array;
+  const floats = new Floats(cells.count);
+  const read = isFloat(from) ? numberReader(from, false)! : null;
+  const isSigned = hasSign(cells, from);
+  for (let i = 0; i < floats.length; i++) {
+    if (read !== null) floats[i] = read(cells.view, i * cells.width);
+    else {
+      const integer = integerOf(cells, i, isSigned);
+      floats[i] = Number(integer);
+      const isExact = Number.isFinite(floats[i]) && BigInt(floats[i]) === integer;
+      if (!isExact) throw new UnfitValue(integer, from, to);
+    }
+  }
+  return Cells.sharing(floats);
+}
