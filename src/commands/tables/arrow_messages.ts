@@ -1,4 +1,5 @@
 // The messages of an Arrow IPC stream, as Arrow's Message.fbs and Schema.fbs define them.
+import { Builder, ByteBuffer } from "flatbuffers";
 import type { TableColumn } from "../../tables/schema.ts";
 import {
   DIGITS_PER_UNIT,
@@ -10,16 +11,18 @@ import {
   VARIABLE,
   widthOf,
 } from "../../tables/value_type.ts";
-import { type FlatValue, FlatWriter } from "./flat_writer.ts";
 
 const METADATA_V5 = 4;
 const SCHEMA_HEADER = 1;
-const BATCH_HEADER = 3;
+export const BATCH_HEADER = 3;
 const CONTINUATION = -1;
 /** The continuation and the length that precede a message. */
-const PREFIX_WORDS = 2;
+export const PREFIX_BYTES = 8;
 /** The words of a field's node, and of a buffer. Each is two int64. */
 export const PAIR_WORDS = 4;
+
+/** The fields of the tables `Message` and `RecordBatch`. */
+export const FIELD = { headerType: 1, header: 2, bodyBytes: 3, rowCount: 0, nodes: 1, buffers: 2 };
 
 /** The members of the union `Type`. */
 const TYPE = {
@@ -45,6 +48,9 @@ const TYPE = {
 
 export type ArrowField = Pick<TableColumn, "name" | "type" | "length">;
 
+/** A scalar, the offset of a child that has been written, or nothing. */
+type FlatValue = number | { readonly offset: number } | null;
+
 /** The header of a record batch, and the words at which each batch stores its numbers. */
 export interface BatchTemplate {
   readonly words: Int32Array;
@@ -57,44 +63,38 @@ export interface BatchTemplate {
 export function schemaMessage(
   fields: readonly ArrowField[],
   metadata: [string, string],
-): Int32Array {
-  const writer = new FlatWriter(PREFIX_WORDS);
-  const pair = (): number => writer.table(metadata.map((text) => () => writer.text(text)));
-  writeMessage(writer, SCHEMA_HEADER, () =>
-    writer.table([
-      0,
-      () => writer.vector(fields.map((field) => () => writeField(writer, field))),
-      () => writer.vector([pair]),
-    ]));
-  return Int32Array.from(writer.words);
+): Uint8Array {
+  const builder = new Builder();
+  const pair = table(builder, metadata.map((it) => text(builder, it)));
+  const list = vector(builder, fields.map((field) => writeField(builder, field)));
+  return message(builder, SCHEMA_HEADER, [0, list, vector(builder, [pair])]);
 }
 
 export function batchTemplate(fields: readonly ArrowField[]): BatchTemplate {
-  const writer = new FlatWriter(PREFIX_WORDS);
+  const builder = new Builder();
   const types = fields.flatMap(typesIn);
   const bufferCount = types.reduce((sum, type) => sum + bufferCountOf(type), 0);
-  let batch = 0;
-  let nodes = 0;
-  let buffers = 0;
-  const writeNodes = (): number => {
-    nodes = writer.structs(types.length, PAIR_WORDS);
-    return nodes;
-  };
-  const writeBuffers = (): number => {
-    buffers = writer.structs(bufferCount, PAIR_WORDS);
-    return buffers;
-  };
-  const message = writeMessage(writer, BATCH_HEADER, () => {
-    batch = writer.table([0, writeNodes, writeBuffers]);
-    return batch;
+  const pairs = [types.length, bufferCount].map((count) => {
+    builder.startVector(4 * PAIR_WORDS, count, 8);
+    builder.pad(4 * PAIR_WORDS * count);
+    return { offset: builder.endVector() };
   });
+  const bytes = message(builder, BATCH_HEADER, [0, ...pairs]);
+  const buffer = new ByteBuffer(bytes);
+  const root = buffer.__indirect(PREFIX_BYTES);
+  const batch = buffer.__indirect(fieldAt(buffer, root, FIELD.header));
   return {
-    words: Int32Array.from(writer.words),
-    bodyBytesAt: FlatWriter.fieldOf(message, 3),
-    rowCountAt: FlatWriter.fieldOf(batch, 0),
-    nodesAt: nodes + 1,
-    buffersAt: buffers + 1,
+    words: new Int32Array(bytes.buffer),
+    bodyBytesAt: fieldAt(buffer, root, FIELD.bodyBytes) / 4,
+    rowCountAt: fieldAt(buffer, batch, FIELD.rowCount) / 4,
+    nodesAt: buffer.__vector(fieldAt(buffer, batch, FIELD.nodes)) / 4,
+    buffersAt: buffer.__vector(fieldAt(buffer, batch, FIELD.buffers)) / 4,
   };
+}
+
+/** Returns the offset of a field in a table that has it. */
+export function fieldAt(buffer: ByteBuffer, table: number, field: number): number {
+  return table + buffer.__offset(table, 4 + 2 * field);
 }
 
 /** Returns the children of a field in Arrow, where a map is a list of structs. */
@@ -115,30 +115,50 @@ function bufferCountOf(type: ValueType): number {
   return widthOf(type) === VARIABLE ? 3 : 2;
 }
 
-/** Returns the position of the message's table. */
-function writeMessage(writer: FlatWriter, headerType: number, header: () => number): number {
-  const message = writer.root(() => writer.table([METADATA_V5, headerType, header, 0]));
-  writer.words[0] = CONTINUATION;
-  writer.words[1] = 4 * (writer.words.length - PREFIX_WORDS);
-  return message;
+function message(builder: Builder, headerType: number, header: readonly FlatValue[]): Uint8Array {
+  builder.finish(table(builder, [METADATA_V5, headerType, table(builder, header), 0]).offset);
+  const length = builder.offset();
+  builder.addInt32(length);
+  builder.addInt32(CONTINUATION);
+  return builder.dataBuffer().bytes().slice(-PREFIX_BYTES - length);
 }
 
-function writeField(writer: FlatWriter, field: ArrowField): number {
-  const [typeId, ...details] = typeOf(writer, field);
-  const children = childrenOf(field.type).map((child) => () => writeField(writer, child));
+/** Each scalar gets eight bytes, whose first are its value in any narrower type. */
+function table(builder: Builder, values: readonly FlatValue[]): { offset: number } {
+  builder.startObject(values.length);
+  for (const [i, value] of values.entries()) {
+    if (typeof value === "number") builder.addFieldInt64(i, BigInt(value), null);
+    else if (value !== null) builder.addFieldOffset(i, value.offset, 0);
+  }
+  return { offset: builder.endObject() };
+}
+
+function vector(builder: Builder, tables: readonly { offset: number }[]): FlatValue {
+  builder.startVector(4, tables.length, 4);
+  for (const { offset } of tables.toReversed()) builder.addOffset(offset);
+  return { offset: builder.endVector() };
+}
+
+function text(builder: Builder, value: string): FlatValue {
+  return { offset: builder.createString(value) };
+}
+
+function writeField(builder: Builder, field: ArrowField): { offset: number } {
+  const [typeId, ...details] = typeOf(builder, field);
+  const children = childrenOf(field.type).map((child) => writeField(builder, child));
   const isNullable = field.type.isRequired ? 0 : 1;
-  return writer.table([
-    () => writer.text(field.name),
+  return table(builder, [
+    text(builder, field.name),
     isNullable,
     typeId,
-    () => writer.table(details),
+    table(builder, details),
     null,
-    () => writer.vector(children),
+    vector(builder, children),
   ]);
 }
 
 /** Returns the member of the union, and the fields of its table. */
-function typeOf(writer: FlatWriter, { type, length }: ArrowField): [number, ...FlatValue[]] {
+function typeOf(builder: Builder, { type, length }: ArrowField): [number, ...FlatValue[]] {
   const { name, digits = 0, precision = 0, zone, form } = type;
   const bits = 8 * widthOf(type);
   const unit = digits / DIGITS_PER_UNIT;
@@ -153,7 +173,7 @@ function typeOf(writer: FlatWriter, { type, length }: ArrowField): [number, ...F
     case "time64":
       return [TYPE.time, unit, bits];
     case "timestamp":
-      return [TYPE.timestamp, unit, zone === undefined ? null : () => writer.text(zone)];
+      return [TYPE.timestamp, unit, zone === undefined ? null : text(builder, zone)];
     case "duration":
       return [TYPE.duration, unit];
     case "string":

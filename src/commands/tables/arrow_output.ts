@@ -104,8 +104,7 @@ function planOf(selection: Selection): ArrowPlan {
 }
 
 function addSchema({ fields, schemas }: ArrowPlan, versionNumber: number): Uint8Array {
-  const words = schemaMessage(fields, ["mayfly.version", String(versionNumber)]);
-  const bytes = new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
+  const bytes = schemaMessage(fields, ["mayfly.version", String(versionNumber)]);
   schemas.set(versionNumber, bytes);
   return bytes;
 }

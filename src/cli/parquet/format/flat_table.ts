@@ -4,7 +4,8 @@
 //   vtable   its own size, the table's size, then each field's offset or 0, all as uint16
 //   vector   a uint32 count, then the elements; a string is a vector of bytes
 //
-// A field refers to a table or a vector by a uint32 offset from itself.
+// A field refers to a table or a vector by a uint32 offset from itself. The reader of the `flatbuffers`
+// package checks no bounds, so it would take a damaged schema for one with fewer types.
 
 const WORD_BYTES = 4;
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
