@@ -87,6 +87,7 @@ def check_fixed_lists():
     words = pyarrow.array([[{"a": "x"}, None]] * 3, pyarrow.list_(pyarrow.struct({"a": pyarrow.string()}), 2))
     check(write("fixed", table_of(last_items=last_items, grid=grid, words=words)))
     assert "float32[2][]" in run("status", "t")
+    assert '--latest cannot order the column "grid"' in load("fixed", "--latest", "id,grid", code=1)
 
 
 def check_other_writers():

@@ -66,7 +66,7 @@ Deno.test("import joins parts whose columns differ, and checks keys across them"
     "user:1": { n: "1152921504606846976", x: "0.5", tag: "a" },
     "user:2": { n: "2.5", x: "nan" },
   });
-  assert.match(await imports(1, server, folder.path, ...USER_KEY, "--latest", "n"), /cannot order/);
+  await imports(0, server, folder.path, ...USER_KEY, "--latest", "n");
   writeParquet(folder, "part-11.parquet", { id: [1n] });
   assert.match(await imports(1, server, folder.path, ...USER_KEY), /row 1 of .*part-11.* repeated/);
 });
