@@ -83,7 +83,7 @@ Deno.test("mayfly loads from S3", needsAll(needs("weed"), needs("openssl")), asy
       env: {
         PATH: Deno.env.get("PATH")!,
         DENO_DIR,
-        DENO_CERT: `${folder.path}/ca.pem`,
+        NODE_EXTRA_CA_CERTS: `${folder.path}/ca.pem`,
         TMPDIR: temporary.path,
         ...s3Environment(relay.endpoint),
         ...options.env,
@@ -247,7 +247,7 @@ Deno.test("mayfly loads from S3", needsAll(needs("weed"), needs("openssl")), asy
       ["s3://absent/a/", {}, /s3:\/\/absent\/a\/ cannot be read: NoSuchBucket/],
       [`${S3}/rows.csv`, wrong, /rows\.csv\/? cannot be read: SignatureDoesNotMatch.*403/],
       [`${S3}/many/`, s3Environment(relay.endpoint, READER_KEYS), /many\/ .* AccessDenied/],
-      [object, { DENO_CERT: "" }, /parquet cannot be read: .*certificate/],
+      [object, { NODE_EXTRA_CA_CERTS: "" }, /parquet cannot be read: .*certificate/],
       [object, NO_KEYS, /parquet cannot be read: .*credentials.*: set AWS_ACCESS_KEY_ID/],
       [object, { AWS_ENDPOINT_URL: `http://127.0.0.1:${freePort()}` }, /parquet .*ECONNREFUSED/],
       [object, { AWS_ENDPOINT_URL: "http://a:secret@127.0.0.1:port" }, /parquet cannot be read/],
