@@ -1,6 +1,7 @@
 // The columns of a table's file: their types, and the pages in which their values are read.
 import { DECIMAL128_DIGITS_MAX } from "../../tables/schema.ts";
 import { typeText, type ValueType } from "../../tables/value_type.ts";
+import type { ReadableFile } from "../transfer/file_range.ts";
 import { Cells, NULL_INDEX } from "./cells.ts";
 
 /**
@@ -37,7 +38,7 @@ export interface Column {
    * Yields at least the file's number of rows, or throws. A page is valid until the next. A column of
    * lists, structs or maps needs `reading`, and others ignore it. `readAs()` serves both.
    */
-  pages(file: Deno.FsFile, reading?: Reading): Iterable<Page>;
+  pages(file: ReadableFile, reading?: Reading): Iterable<Page>;
 }
 
 export const ONLY_NULLS: ColumnType = { name: "null" };
@@ -119,7 +120,7 @@ export class ColumnCursor {
   #page: Page = { cells: new Cells(), indexes: null };
   #at = 0;
 
-  constructor(readonly column: Column, file: Deno.FsFile) {
+  constructor(readonly column: Column, file: ReadableFile) {
     this.#pages = column.pages(file)[Symbol.iterator]();
   }
 

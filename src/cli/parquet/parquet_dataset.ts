@@ -1,6 +1,7 @@
 // A table in one or many Parquet files, which is read in slices of rows.
 import { type FileTree, LOCAL_FILES } from "../sources/file_tree.ts";
 import { reading } from "../tool_failure.ts";
+import type { ReadableFile } from "../transfer/file_range.ts";
 import { Cells } from "./cells.ts";
 import {
   type Column,
@@ -31,7 +32,7 @@ interface TableFile {
 export interface OpenFile extends TableFile {
   /** Returns a column, which has only nulls if the file lacks it, or has no values in it. */
   column(name: string): Column;
-  readonly handle: Deno.FsFile;
+  readonly handle: ReadableFile;
   /** Runs `work`, unless the file has changed. An error names the file. */
   read<Result>(work: () => Result): Result;
 }
@@ -127,7 +128,7 @@ export class ParquetDataset {
   /** Yields the files in order, each of which is open until the next. */
   *files(): Generator<OpenFile> {
     for (const file of this.#files) {
-      using handle = reading(file.path, () => this.tree.open(file.path) as Deno.FsFile);
+      using handle = reading(file.path, () => this.tree.open(file.path));
       const read = <Result>(work: () => Result): Result =>
         reading(file.path, () => {
           if (versionOf(handle) !== file.version) {
@@ -188,7 +189,7 @@ function openFiles(
 }
 
 function readFooter(tree: FileTree, { path }: TablePart): ParquetContents & { version: string } {
-  using file = tree.open(path) as Deno.FsFile;
+  using file = tree.open(path);
   return { version: versionOf(file), ...readParquetFooter(file) };
 }
 
@@ -215,7 +216,7 @@ function hasValues({ type, hasOnlyNulls }: Column): boolean {
   return type.name !== "null" && !hasOnlyNulls;
 }
 
-function versionOf(file: Deno.FsFile): string {
+function versionOf(file: ReadableFile): string {
   const { size, mtime } = file.statSync();
   return `${size} ${mtime?.getTime()}`;
 }

@@ -73,6 +73,15 @@ Deno.test("a load is refused if over half of the served keys are gone", async ()
   assert.doesNotMatch(server.output().stderr, /0001\d\d\d/);
 });
 
+Deno.test("keys with a timestamp may all change", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  for (const night of [1, 2]) {
+    const columns = { ...rows(ids(0, 1000)), at: ids(0, 1000).map(() => new Date(night)) };
+    await loadColumns(0, server, folder, columns, "--key", "id,at");
+  }
+});
+
 Deno.test("erased rows count neither as lost rows nor as lost keys", async () => {
   using folder = new DataDirectory();
   await using server = await startServer();

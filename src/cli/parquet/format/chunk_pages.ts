@@ -4,6 +4,7 @@
 // times, and ignore the pages' checksums.
 import type { Encoding, SchemaTree } from "hyparquet";
 import { getMaxDefinitionLevel, getMaxRepetitionLevel } from "hyparquet/src/schema.js";
+import type { ReadableFile } from "../../transfer/file_range.ts";
 import { Cells, NULL_INDEX } from "../cells.ts";
 import type { Page } from "../column.ts";
 import { RunReader } from "./hybrid_runs.ts";
@@ -49,7 +50,7 @@ const EQUAL_LEVELS: Int32Array[] = [];
 
 /** Yields the chunk's values, as their physical type. `schemaPath` leads from the schema's root to the column's leaf. */
 export function* chunkPages(
-  file: Deno.FsFile,
+  file: ReadableFile,
   chunk: Chunk,
   schemaPath: SchemaTree[],
 ): Generator<LevelPage> {

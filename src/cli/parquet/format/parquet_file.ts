@@ -3,7 +3,7 @@ import type { FileMetaData } from "hyparquet";
 import { parquetMetadata, parquetSchema } from "hyparquet/src/metadata.js";
 import { latin1 } from "../../../bytes/latin1.ts";
 import type { ValueType } from "../../../tables/value_type.ts";
-import { readRange } from "../../transfer/file_range.ts";
+import { type ReadableFile, readRange } from "../../transfer/file_range.ts";
 import { convertedCells } from "../cell_conversion.ts";
 import {
   type Column,
@@ -44,7 +44,7 @@ interface RowGroup {
 }
 
 /** Reads the footer. Throws if it is missing or corrupt. */
-export function readParquetFooter(file: Deno.FsFile): ParquetContents {
+export function readParquetFooter(file: ReadableFile): ParquetContents {
   try {
     return contentsOf(parquetMetadata(footerOf(file), { geoparquet: false }));
   } catch (cause) {
@@ -75,7 +75,7 @@ function contentsOf(metadata: FileMetaData): ParquetContents {
   };
 }
 
-function footerOf(file: Deno.FsFile): ArrayBuffer {
+function footerOf(file: ReadableFile): ArrayBuffer {
   const { size } = file.statSync();
   const trailer = readRange(file, Math.max(0, size - TRAILER_BYTES), size);
   const magic = latin1(trailer.subarray(4));
@@ -119,7 +119,7 @@ function columnOf(name: string, shape: Shape, groups: readonly RowGroup[]): Colu
     // The nulls of a nested column include its empty lists.
     hasOnlyNulls: isFlat && groups.length > 0 &&
       groups.every((group) => chunkOf(group, shape)?.hasOnlyNulls),
-    *pages(file: Deno.FsFile, reading?: Reading): Generator<Page> {
+    *pages(file: ReadableFile, reading?: Reading): Generator<Page> {
       for (const group of groups) {
         const open = (leaf: Shape, type: ValueType): Iterator<LevelPage> =>
           convertedPages(leafPages(file, group, leaf), (it) => convertedCells(it, leaf.type, type));
@@ -136,7 +136,7 @@ function chunkOf({ chunks }: RowGroup, leaf: Shape): Chunk | undefined {
   return chunks.get(JSON.stringify(leaf.path.at(-1)!.path));
 }
 
-function leafPages(file: Deno.FsFile, group: RowGroup, leaf: Shape): Iterable<LevelPage> {
+function leafPages(file: ReadableFile, group: RowGroup, leaf: Shape): Iterable<LevelPage> {
   const { path, decode } = leaf;
   const chunk = chunkOf(group, leaf);
   if (chunk === undefined) return [];

@@ -4,7 +4,7 @@ import { parquetHeader } from "hyparquet/src/column.js";
 import { decompressPage } from "hyparquet/src/datapage.js";
 import { compressors } from "hyparquet-compressors";
 import { brotliDecompressSync, crc32, gunzipSync, zstdDecompressSync } from "node:zlib";
-import { readRange } from "../../transfer/file_range.ts";
+import { type ReadableFile, readRange } from "../../transfer/file_range.ts";
 import { decompressBlock, decompressFramesOrBlock } from "./lz4_blocks.ts";
 
 /** The offsets between which a column chunk's pages are stored, and their compression. */
@@ -45,7 +45,7 @@ function outputOptions(length: number): { maxOutputLength: number; chunkSize: nu
 }
 
 /** Yields the pages of a range. The caller knows how many it needs. */
-export function* storedPages(file: Deno.FsFile, range: PageRange): Generator<StoredPage, never> {
+export function* storedPages(file: ReadableFile, range: PageRange): Generator<StoredPage, never> {
   const limit = Math.min(range.end, file.statSync().size);
   for (let at = range.start;;) {
     const { header, end } = readHeader(file, at, limit);
@@ -76,7 +76,7 @@ function decompressed(header: PageHeader, bytes: Uint8Array, codec: CompressionC
 }
 
 function readHeader(
-  file: Deno.FsFile,
+  file: ReadableFile,
   start: number,
   limit: number,
 ): { header: PageHeader; end: number } {
