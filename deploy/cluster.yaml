@@ -25,6 +25,8 @@ x-settings: &settings
   # dashboard, set MAYFLY_REQUIREPASS here and for `share-out`, and give each node a published HTTP port of its own.
   MAYFLY_HTTP_PORT: "off"
   MAYFLY_CLUSTER_FORWARD: "yes"
+  # Each node of a group has its tables, and so has each NATS server.
+  MAYFLY_TABLE_DISK_LIMIT: ${MAYFLY_TABLE_DISK_LIMIT:-10gb}
 
 # Durability needs NATS 2.12 or later, and `sync_interval: always` below.
 x-nats: &nats # Upgrade from, and downgrade to, 2.14.7 or later.
@@ -59,6 +61,7 @@ services:
     volumes: ["nats-3:/data"]
   node-1:
     <<: *node
+    volumes: ["node-1:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 1
@@ -71,6 +74,7 @@ services:
     }
   node-2:
     <<: *node
+    volumes: ["node-2:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 1
@@ -83,6 +87,7 @@ services:
     }
   node-3:
     <<: *node
+    volumes: ["node-3:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 2
@@ -95,6 +100,7 @@ services:
     }
   node-4:
     <<: *node
+    volumes: ["node-4:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 2
@@ -107,6 +113,7 @@ services:
     }
   node-5:
     <<: *node
+    volumes: ["node-5:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 3
@@ -119,6 +126,7 @@ services:
     }
   node-6:
     <<: *node
+    volumes: ["node-6:/data"]
     environment:
       <<: *settings
       MAYFLY_CLUSTER_GROUP: 3
@@ -162,3 +170,9 @@ volumes:
   nats-1:
   nats-2:
   nats-3:
+  node-1:
+  node-2:
+  node-3:
+  node-4:
+  node-5:
+  node-6:

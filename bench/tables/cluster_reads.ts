@@ -1,5 +1,5 @@
-// Each node's CPU per read, with one group and with three. Each has a replica, and the reads go to all
-// nodes in turn. The figures include what an idle node spends meanwhile.
+// Each node's CPU per read, with one group and with three. Each has a replica. The reads go to the table's
+// group, as a cluster client routes them, or to the other groups, which forward them. The figures include what an idle node spends meanwhile.
 import { connect, ErrorReply } from "../../tests/support/clients/resp_client.ts";
 import { packedIds } from "../../tests/support/data/versioned_tables.ts";
 import { NodeGroup, untilReply } from "../../tests/support/servers/node_group.ts";
@@ -15,22 +15,25 @@ export async function measureCluster(rowCount: number, readCount: number): Promi
   const [[first, replica]] = pairs;
   await loadFloats(first, rowCount);
   await untilReply(replica, /served,1/, "TABLE.INFO", "users");
-  console.log("\n| groups | IDs | median, µs | primaries' CPU, µs | replicas' CPU, µs |");
-  console.log("|---|---|---|---|---|");
-  await measure(pairs, rowCount, readCount);
+  console.log("\n| groups | reads | IDs | median, µs | primaries' CPU, µs | replicas' CPU, µs |");
+  console.log("|---|---|---|---|---|---|");
+  await measure(pairs, "routed", rowCount, readCount);
   for (const group of ["2", "3"]) pairs.push(await cluster.addPair("--cluster-group", group));
   await giveSlots(cluster, first, 2, "0-5460");
   await giveSlots(cluster, first, 3, "5461-10922");
-  await measure(pairs, rowCount, readCount);
+  await measure(pairs, "routed", rowCount, readCount);
+  await measure(pairs, "forwarded", rowCount, readCount);
 }
 
 async function measure(
   pairs: readonly (readonly RunningServer[])[],
+  route: "routed" | "forwarded",
   rowCount: number,
   readCount: number,
 ): Promise<void> {
   using stack = new DisposableStack();
-  const clients = await Promise.all(pairs.flat().map(({ port }) => connect(port)));
+  const nodes = route === "routed" ? pairs[0] : pairs.slice(1).flat();
+  const clients = await Promise.all(nodes.map(({ port }) => connect(port)));
   for (const client of clients) stack.use(client);
   const readAll = async (idCount: number): Promise<number[]> => {
     const times: number[] = [];
@@ -54,6 +57,8 @@ async function measure(
       )
         .join(", ")
     );
-    console.log(`| ${[pairs.length, idCount, median(times).toFixed(0), ...cells].join(" | ")} |`);
+    console.log(
+      `| ${[pairs.length, route, idCount, median(times).toFixed(0), ...cells].join(" | ")} |`,
+    );
   }
 }

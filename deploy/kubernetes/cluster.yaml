@@ -130,6 +130,9 @@ spec:
               valueFrom:
                 resourceFieldRef:
                   resource: limits.memory
+            # The server cannot see the size limit of a volume.
+            - name: MAYFLY_TABLE_DISK_LIMIT
+              value: 10gb
           resources:
             requests:
               cpu: "1"
@@ -161,10 +164,16 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-      # Holds only temporary snapshot files.
-      volumes:
-        - name: data
-          emptyDir: {}
+  # The group's tables and a temporary snapshot fit. A node that loses its volume downloads the tables again.
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes:
+          - ReadWriteOnce
+        resources:
+          requests:
+            storage: 20Gi
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -114,7 +114,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has rows that HMATRIX or HROWS cannot read. A key is not a hash, or a value is not a number of the requested type."
-      # In a cluster, only the primary of a table's name reports it.
+      # In a cluster, each node of a table's group reports it.
       - alert: MayflyTableStale
         expr: mayfly_table_age_seconds > mayfly_table_max_age_seconds
         labels: { severity: warning }

@@ -9,12 +9,7 @@ import { CLUSTER_COMPACT_BYTES_MIN, CLUSTER_COMPACT_RECORDS_MIN, DOWN_MS } from 
 import type { BatchSender } from "./batch_sender.ts";
 import type { Catalog } from "./catalog.ts";
 import type { LogAge } from "./log_age.ts";
-import {
-  type GivesWay,
-  LOG_SHARE,
-  StorageFull,
-  type StorageUsage,
-} from "./migration/group_snapshots.ts";
+import { type GivesWay, StorageFull, type StorageUsage } from "./migration/group_snapshots.ts";
 import { NOT_PRIMARY, type SlotManager } from "./migration/slot_manager.ts";
 import type { NodeOptions } from "./node_options.ts";
 import type { CommittedRecord } from "./replication/batch.ts";
@@ -77,7 +72,7 @@ type Need = "awaited" | "routine" | "optional";
 export interface CompactorOptions extends
   Pick<
     NodeOptions,
-    "snapshots" | "ring" | "log" | "usage" | "store" | "settings" | "serverLog" | "clock"
+    "snapshots" | "tables" | "ring" | "log" | "usage" | "store" | "settings" | "serverLog" | "clock"
   > {
   readonly age: LogAge;
   readonly member: GroupMember;
@@ -96,7 +91,13 @@ export class LogCompactor {
   readonly #warnings: StorageWarnings;
   readonly #options: CompactorOptions;
   /** The usage at the last poll, plus the batches committed since. */
-  #usage: StorageUsage = { logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity };
+  #usage: StorageUsage = {
+    logBytes: 0,
+    logRecords: 0,
+    logBytesMax: Infinity,
+    freeBytes: Infinity,
+    snapshotsFreeBytes: Infinity,
+  };
   /** The bytes by which the log may grow before writers wait. */
   #roomBytes: number = Infinity;
   #snapshotBytes = 0;
@@ -134,7 +135,7 @@ export class LogCompactor {
 
   /** Finishes any cleanup and trimming that the previous primary left undone. */
   becomePrimary(): void {
-    const { snapshots, sender, age } = this.#options;
+    const { snapshots, tables, sender, age } = this.#options;
     this.shortage = null;
     this.#snapshotSequence = -1;
     this.#failures = this.#retryAtMs = 0;
@@ -143,6 +144,7 @@ export class LogCompactor {
       this.#snapshotBytes = latest?.bytes ?? 0;
       if (position !== undefined) age.cover(position.sequence);
       await snapshots.cleanUp({ keepsRenewals: true, confirm: () => sender.flush() });
+      await tables.removeRemains();
       if (position !== undefined) await this.#trim(position);
       await this.#pollUsage();
     });
@@ -150,13 +152,14 @@ export class LogCompactor {
 
   /** Counts a batch that this node has committed. */
   addBatch(length: number): void {
-    const { logBytes, logRecords, logBytesMax, freeBytes } = this.#usage;
+    const { logBytes, logRecords, logBytesMax, freeBytes, snapshotsFreeBytes } = this.#usage;
     const bytes = length + RECORD_OVERHEAD_BYTES;
     this.#usage = {
       logBytes: logBytes + bytes,
       logRecords: logRecords + 1,
       logBytesMax,
       freeBytes: freeBytes - bytes,
+      snapshotsFreeBytes,
     };
     this.#options.ring.addNumber("bytes", bytes);
     this.#limitWriters();
@@ -189,12 +192,27 @@ export class LogCompactor {
    * Deletes the remains of interrupted uploads. Used when the log is full, so it skips the usual
    * append that confirms this node as primary.
    */
-  freeSpace(): Promise<void> {
-    const confirm = () => Promise.resolve(true);
-    return this.#options.snapshots.cleanUp({ keepsRenewals: true, confirm });
+  async freeSpace(): Promise<void> {
+    const { snapshots, tables } = this.#options;
+    await tables.removeRemains();
+    await snapshots.cleanUp({ keepsRenewals: true, confirm: () => Promise.resolve(true) });
   }
 
-  /** Deletes the log and all snapshots. The data is only in memory until the next snapshot. */
+  /** Returns what the known limits leave beside the log and two snapshots of the present data. */
+  async roomForTables(): Promise<number> {
+    const { usage, snapshots, store } = this.#options;
+    const [{ logBytes, freeBytes, snapshotsFreeBytes }, latest] = await Promise.all([
+      usage(),
+      snapshots.latest(),
+    ]);
+    const lastBytes = latest?.bytes ?? 0;
+    const nextBytes = snapshotBytesMax(dataBoundsOf(store), lastBytes + logBytes);
+    const logRoomBytes = Math.max(0, Math.max(2 * CLUSTER_COMPACT_BYTES_MIN, nextBytes) - logBytes);
+    return Math.min(snapshotsFreeBytes, freeBytes - logRoomBytes) -
+      Math.max(nextBytes, 2 * nextBytes - lastBytes);
+  }
+
+  /** Deletes the log, and all snapshots and tables. The data is only in memory until the next snapshot. */
   async discardStorage(): Promise<void> {
     const { snapshots, member } = this.#options;
     await this.#trim(member.last);
@@ -251,10 +269,9 @@ export class LogCompactor {
 
   /** Whether the known limits leave space for the next snapshot beside the last one. */
   #fitsSnapshot(): boolean {
-    const { logBytesMax } = this.#usage;
-    const bytes = this.#snapshotBytes + this.#nextSnapshotBytes(dataBoundsOf(this.#options.store));
+    const bytes = this.#nextSnapshotBytes(dataBoundsOf(this.#options.store));
     return this.#hasPolled && this.#freeLogBytes(WRITABLE_SHARE) > 0 &&
-      bytes <= logBytesMax * (1 / LOG_SHARE - 1);
+      bytes <= this.#usage.snapshotsFreeBytes;
   }
 
   /**

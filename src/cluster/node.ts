@@ -27,8 +27,8 @@ import { type InitialState, loadInitialState } from "./initial_state.ts";
 import { LogAge } from "./log_age.ts";
 import { LogCompactor } from "./log_compactor.ts";
 import type { CatalogUpdate } from "./migration/definitions.ts";
-import { SnapshotCorrupt } from "./migration/group_snapshots.ts";
-import { SlotManager } from "./migration/slot_manager.ts";
+import { type GroupTables, SnapshotCorrupt } from "./migration/group_snapshots.ts";
+import { NOT_PRIMARY, SlotManager } from "./migration/slot_manager.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
 import { NodeHealth } from "./node_health.ts";
 import type { NodeOptions } from "./node_options.ts";
@@ -71,6 +71,7 @@ export class Node implements StateActions {
   readonly backups: BackupSource;
   readonly switchOver: SwitchOver;
   readonly format: FormatGuard;
+  readonly tables: GroupTables;
   readonly #options: NodeOptions;
   readonly #heartbeats: Heartbeats;
   readonly #sender: BatchSender;
@@ -105,6 +106,7 @@ export class Node implements StateActions {
   constructor(options: NodeOptions) {
     const { node, group, log, ring, clusterState } = options, driver = new LogDriver(log, nowMs);
     this.#options = options;
+    this.tables = options.tables;
     this.#swaps = new DatabaseSwaps(options);
     this.#applier = new Applier(options.store, options.loader, this.#swaps);
     this.#packing = new RowPacking(options);
@@ -121,7 +123,7 @@ export class Node implements StateActions {
       members: heartbeats.members,
       log: driver,
       state: this,
-      mayClaim: () => this.format.mayJoin,
+      mayClaim: () => this.format.mayJoin(),
       randomId: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     });
     driver.attach(member);
@@ -169,6 +171,7 @@ export class Node implements StateActions {
     this.format = new FormatGuard({
       ...parts,
       isPrimary: () => member.role === "primary",
+      isCaughtUp: () => member.isCaughtUp,
       install: (formatLevel) => this.#installCatalog({ users: [], scripts: [], formatLevel }),
       flush: () => sender.flush(),
     });
@@ -230,6 +233,18 @@ export class Node implements StateActions {
   /** Saves a snapshot and trims the log. Returns an error message, or null. */
   snapshot(): Promise<string | null> {
     return this.#compactor.compact();
+  }
+
+  /** Returns the bytes that JetStream has for further files of tables. Throws on failure. */
+  roomForTables(): Promise<number> {
+    return this.#compactor.roomForTables();
+  }
+
+  /** Deletes files of tables once no failover can bring back their manifests. Returns an error, or null. */
+  async removeTables(ids: readonly string[]): Promise<string | null> {
+    if (this.member.role !== "primary" || !await this.#sender.flush()) return NOT_PRIMARY;
+    await this.tables.remove(ids);
+    return null;
   }
 
   /** Continues with this node's data, at an operator's request. Returns an error, or null. */
@@ -569,7 +584,7 @@ export class Node implements StateActions {
     }
     if (member.role === "primary") this.#compactor.tick();
     else if (!this.#isClean || !member.isCaughtUp || !this.#mayHaveAllData()) return;
-    if (!this.format.mayJoin) return;
+    if (!this.format.mayJoin()) return;
     this.#loadedSequence = this.#health.loadError = this.#heartbeats.needsSnapshotAfter = null;
     if (this.#userCopy.isDue(nowMs())) {
       this.#clients.pause();

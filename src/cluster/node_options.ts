@@ -1,4 +1,5 @@
 // What a cluster node needs from its process and from the network.
+import type { SlotRange } from "../bytes/slots.ts";
 import type { Clock } from "../clock.ts";
 import type { Settings } from "../config/settings.ts";
 import type { EffectRecorder } from "../persistence/effect_recorder.ts";
@@ -8,7 +9,7 @@ import type { SharedVersions } from "../process/shared_versions.ts";
 import type { PartSource } from "../wal/writer/frame_appender.ts";
 import type { UserText } from "./catalog.ts";
 import type { CatalogUpdate } from "./migration/definitions.ts";
-import type { GroupSnapshots, StorageUsage } from "./migration/group_snapshots.ts";
+import type { GroupSnapshots, GroupTables, StorageUsage } from "./migration/group_snapshots.ts";
 import type { MigrationRequest, MigrationResponse } from "./migration/migration_messages.ts";
 import type { KeyCopyOptions } from "./migration/key_copy.ts";
 import type { SlotTableEntry } from "./migration/slot_table.ts";
@@ -49,6 +50,9 @@ export interface NodeOptions extends HeartbeatOptions {
   readonly usage: () => Promise<StorageUsage>;
   readonly recordBytesMax: number;
   readonly snapshots: GroupSnapshots;
+  readonly tables: GroupTables;
+  /** Offers the files of these slots' tables to another group. Resolves to true if it has them all. */
+  readonly offerTables: (slots: readonly SlotRange[], group: number) => Promise<boolean>;
   readonly scan: KeyCopyOptions["scan"];
   /** Sends a request to another group's primary. Null on a timeout. */
   readonly ask: (group: number, request: MigrationRequest) => Promise<MigrationResponse | null>;

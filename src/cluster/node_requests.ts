@@ -1,4 +1,4 @@
-// Carries out the requests that CLUSTER subcommands make to the cluster thread.
+// Carries out the requests that CLUSTER subcommands and the tables' manager make to the cluster thread.
 import { rangesText } from "../bytes/slots.ts";
 import type { ClusterRequest, ClusterResponse, SlotState } from "../process/cluster_requests.ts";
 import { NOT_PRIMARY } from "./migration/slot_manager.ts";
@@ -43,6 +43,18 @@ export async function answerRequest(node: Node, request: ClusterRequest): Promis
         return { error: null, value: await node.backups.start() };
       case "backup-read":
         return { error: null, value: await node.backups.read(request.id) };
+      case "tables-list":
+        return { error: null, value: await node.tables.list() };
+      case "tables-room":
+        return { error: null, value: await node.roomForTables() };
+      case "tables-upload":
+        await node.tables.upload(request.id, request.path);
+        return { error: null };
+      case "tables-download":
+        await node.tables.download(request.id, request.path, request.group);
+        return { error: null };
+      case "tables-remove":
+        return { error: await node.removeTables(request.ids) };
     }
   } catch (error) {
     return { error: (error as Error).message };

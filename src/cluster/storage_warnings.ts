@@ -1,7 +1,7 @@
 // The warnings that a shard group's snapshots are outgrowing its storage in JetStream.
 import { formatMemorySize } from "../config/memory_size.ts";
 import { SpaceWarning } from "../persistence/space_warning.ts";
-import { LOG_SHARE, type StorageUsage } from "./migration/group_snapshots.ts";
+import type { StorageUsage } from "./migration/group_snapshots.ts";
 import type { NodeOptions } from "./node_options.ts";
 
 /** With space for three, the log has its share, and the next snapshot only just fits. */
@@ -17,8 +17,9 @@ export class StorageWarnings {
 
   /** Logs a warning if one is due. `usage` must be what JetStream has reported. */
   check(usage: StorageUsage, lastSnapshotBytes: number, nextSnapshotBytes: number): void {
-    const { logBytes, logBytesMax, freeBytes } = usage;
-    const spaceBytes = Math.min(freeBytes + logBytes + lastSnapshotBytes, logBytesMax / LOG_SHARE);
+    const { logBytes, logBytesMax, freeBytes, snapshotsFreeBytes } = usage;
+    const spaceBytes = lastSnapshotBytes +
+      Math.min(freeBytes + logBytes, snapshotsFreeBytes + logBytesMax);
     const warning = spaceBytes === Infinity
       ? this.#checkUnknownSpace()
       : this.#spaceWarning.check(spaceBytes, nextSnapshotBytes);

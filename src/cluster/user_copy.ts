@@ -4,7 +4,6 @@
 // other groups' data after checking only their own users. So each of them, after it has started or
 // been silent, serves nobody until it has copied the changed users from a group with slots.
 import { DEAD_MS, HEARTBEAT_MS, SUSPECT_MS } from "../limits.ts";
-import { TABLES_LEVEL } from "../process/format_levels.ts";
 import { sleep } from "../runtime/sleep.ts";
 import type { ClientAccess } from "./client_access.ts";
 import type { CatalogUpdate } from "./migration/definitions.ts";
@@ -85,11 +84,9 @@ export class UserCopy {
   /** Returns the other groups that have a primary and may have slots. */
   #sources(nowMs: number): number[] {
     const { heartbeats, slots } = this.#options;
-    return heartbeats.otherGroups.filter((group) => {
-      // During a rolling upgrade, a primary of the previous release would never answer.
-      const answers = (heartbeats.primaryOf(group, nowMs)?.formatLevelMax ?? 0) >= TABLES_LEVEL;
-      return answers &&
-        (slots.slotsByGroup.has(group) || !this.#announced.has(group));
-    });
+    return heartbeats.otherGroups.filter((group) =>
+      heartbeats.primaryOf(group, nowMs) !== undefined &&
+      (slots.slotsByGroup.has(group) || !this.#announced.has(group))
+    );
   }
 }

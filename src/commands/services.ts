@@ -4,6 +4,7 @@ import type { SendOptions } from "../process/node_inboxes.ts";
 import type { Config } from "../config/config.ts";
 import type { Parameter } from "../config/parameter_kinds.ts";
 import type { ValueReader } from "../disk_cache/value_reader.ts";
+import type { ReplyWriter } from "../protocol/reply_writer.ts";
 import type { Messages } from "../pubsub/messages.ts";
 import type { Searches } from "../search/searches.ts";
 import type { Session, Sessions } from "../session.ts";
@@ -55,6 +56,12 @@ export interface KeyOwners {
 export interface ShardGroups {
   /** For a running command with `runOnOwners`. Returns null if it must not be forwarded. */
   ownersFor(session: Session): KeyOwners | null;
+  /** Has the primary of `slot` answer a read that this node has begun. The client must be forwardable. */
+  forwardRead(
+    client: { readonly session: Session; readonly services: Services },
+    slot: number,
+    args: readonly Uint8Array[],
+  ): Promise<(reply: ReplyWriter) => void>;
   /** For a command that cannot do without other nodes. They answer at this consistency level. */
   ownersAt(session: Session, level: number): KeyOwners;
   /**

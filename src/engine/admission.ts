@@ -168,7 +168,7 @@ export class Admission implements Pipeline {
     const mayFail = command.mayWrite && !(path === IN_SCRIPT && c.script.hasWritten);
     const failure = effects !== null && mayFail ? effects.rejectionReason() : null;
     const mayRead = !this.#isReplica || !isFromClient || this.#mayReadFromReplica(command);
-    if (router !== null && router.isActive) {
+    if (router !== null && (router.isActive || !mayRead && command.has("always_forward"))) {
       // A redirection takes precedence over the pause, as in Redis, but forwarding must not bypass
       // it.
       const paused = this.#isPaused && isFromClient && router.mayForward(c, command)
@@ -410,7 +410,7 @@ export class Admission implements Pipeline {
     const { session } = this.#context, level = session.consistency?.upcoming ?? this.#defaultLevel;
     if (session.needsPrimary === true) return false;
     return level <= CONSISTENCY_QUORUM || command.runsWhileLoading || command === WAIT ||
-      command.definition.group === "connection" || command.has("asks_primaries");
+      command.definition.group === "connection";
   }
 
   #checkMemory(command: Command, path: EntryPath): Decision {

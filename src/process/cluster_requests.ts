@@ -19,7 +19,30 @@ export type ClusterRequest =
   /** The value is the backup's ID. */
   | { readonly type: "backup-start" }
   /** The value is the next piece, or null at the end. */
-  | { readonly type: "backup-read"; readonly id: string };
+  | { readonly type: "backup-read"; readonly id: string }
+  | TableStorageRequest;
+
+/** The requests for the tables' files in JetStream, which are named by their versions' IDs. */
+export type TableStorageRequest =
+  /** The value is `StoredTables`. */
+  | { readonly type: "tables-list" }
+  /** The value is the bytes that further files may take. */
+  | { readonly type: "tables-room" }
+  | { readonly type: "tables-upload"; readonly id: string; readonly path: string }
+  | {
+    readonly type: "tables-download";
+    readonly id: string;
+    readonly path: string;
+    readonly group: number;
+  }
+  /** It fails unless this node is the primary, and its changes so far are committed. */
+  | { readonly type: "tables-remove"; readonly ids: readonly string[] };
+
+/** The IDs that have any chunks, and those that have all. */
+export interface StoredTables {
+  readonly all: readonly string[];
+  readonly complete: readonly string[];
+}
 
 export interface ClusterResponse {
   readonly error: string | null;

@@ -1,5 +1,6 @@
 // The inboxes between a node's workers and its cluster thread, for traffic with other nodes.
 import { freeMessage } from "../bytes/mapped_bytes.ts";
+import type { SlotRange } from "../bytes/slots.ts";
 import { createInboxMemory, Inbox } from "./inbox.ts";
 import { InboxReader } from "./inbox_reader.ts";
 import { Outbox } from "./outbox.ts";
@@ -29,7 +30,21 @@ export const NODE_TOPIC = {
   /** Asks a node whether it is still running a direct command. Both have only its return address. */
   inquiry: 11,
   stillRunning: 12,
+  /** A `TableMove` for the first worker, and its `TableMoveAnswer`. Both are JSON. */
+  tableMove: 13,
 } as const;
+
+/** Asks whether another group has the files of the tables in these slots. */
+export interface TableMove {
+  readonly number: number;
+  readonly slots: readonly SlotRange[];
+  readonly group: number;
+}
+
+export interface TableMoveAnswer {
+  readonly number: number;
+  readonly isReady: boolean;
+}
 
 /** How a worker sends a request to a shard group. */
 export interface SendOptions {

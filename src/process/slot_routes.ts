@@ -109,6 +109,10 @@ export class SlotRoutes {
     return this.#owners.includes(HELD);
   }
 
+  get hasUnknownSlots(): boolean {
+    return this.#owners.includes(NO_GROUP);
+  }
+
   get version(): number {
     return Atomics.load(this.#words, VERSION);
   }

@@ -74,22 +74,6 @@ export function findHinted(
 }
 
 /**
- * Returns the record that `slot` has if its key has this hash, or 0. The caller must tell it from that of
- * another key by its value.
- */
-export function recordAtSlot(shard: Shard, slot: number, hash: number): number {
-  const { buckets } = shard;
-  const isThere = slot !== 0 && buckets[slot] === hash && buckets[L.FLUSHED_DATABASES] === 0;
-  return isThere ? buckets[slot + L.BUCKET_REFS] & shard.unitMask : 0;
-}
-
-/** Whether a record is a string of this database without a TTL, whose plain bytes follow its key. */
-export function isPlainString(shard: Shard, ref: number, database: number): boolean {
-  const flags = shard.i32[ref * 2] & (1 << L.KEY_SHIFT) - 1;
-  return flags === (database << L.DATABASE_SHIFT | L.TYPE_STRING);
-}
-
-/**
  * The fast path of a lookup. Returns the key's record, even if expired, if it is at `slotHint` and
  * holds an inline value of `type`, and sets `shard.valueStart`. Returns 0 if a full lookup is
  * needed. It has one loop and no calls, because the lookup is much of the work of GET and SET (80

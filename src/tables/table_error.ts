@@ -1,5 +1,9 @@
 // An expected failure of work on a table. Its message becomes an error reply, or a tool's error.
 
+/** The code with which a cluster's new primary asks a load to write its files again. */
+export const LOST_FILE = "NOFILE";
+export const NO_SUCH_FILE = "it does not exist";
+
 export class TableError extends Error {
   constructor(message: string, readonly code: string = "ERR") {
     super(message);
@@ -22,6 +26,17 @@ export class TableError extends Error {
   }
 }
 
-export function unreadableFile(fileName: string, reason: string): TableError {
-  return new TableError(`the table's file ${fileName} cannot be read: ${reason}`);
+/** A cluster's node fetches such a file again. */
+export class UnreadableFile extends TableError {
+  constructor(readonly fileName: string, readonly reason: string) {
+    super(`the table's file ${fileName} cannot be read: ${reason}`);
+  }
+
+  get isMissing(): boolean {
+    return this.reason === NO_SUCH_FILE;
+  }
+}
+
+export function unreadableFile(fileName: string, reason: string): UnreadableFile {
+  return new UnreadableFile(fileName, reason);
 }

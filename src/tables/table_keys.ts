@@ -3,7 +3,7 @@
 //   mayfly-table:NAME:{NAME}       the manifest, in the slot of the table's name
 //   mayfly-table:NAME:erased:{NAME}  the IDs whose rows are hidden until their files are rewritten
 //
-// Where a table has no files, as in a cluster or an RDB file, its versions are strings:
+// In an RDB file, and in release 0.12.0, its versions are strings:
 //
 //   mayfly-table:NAME:ID:{NAME}    the schema of the version with this ID
 //   mayfly-table:NAME:ID:NUMBER    one of its pages

@@ -14,10 +14,14 @@ import { openJetStream } from "../cluster/nats/jetstream_api.ts";
 import { JetStreamSnapshots } from "../cluster/nats/jetstream_snapshots.ts";
 import { MessageRelay } from "../cluster/nats/message_relay.ts";
 import { rootOf } from "../cluster/nats/subjects.ts";
+import { TableChunks } from "../cluster/nats/table_chunks.ts";
 import { createTransferRunner } from "../cluster/nats/transfer_connection.ts";
 import { Node } from "../cluster/node.ts";
 import { answerRequest } from "../cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
+import { TableMoves } from "../cluster/table_moves.ts";
+import { SequentialFile } from "../runtime/sequential_file.ts";
+import { adoptTableFiles } from "../startup/cluster_directory.ts";
 import { runSlice } from "../runtime/pacing.ts";
 import { sleep } from "../runtime/sleep.ts";
 import { TrackingInvalidator } from "../cluster/replication/tracking_invalidator.ts";
@@ -198,12 +202,14 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     },
     loadDirectory: () => {
       const manifest = loadDirectory(config, store, loader);
+      if (manifest !== null) adoptTableFiles(config);
       if (loader.table !== null) settings.setDatabaseTable(loader.table);
       return manifest;
     },
   });
   const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
   const locks = new LockQueue(store);
+  const tableMoves = new TableMoves(store, inboxes);
   const node: Node = new Node({
     node: id,
     id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
@@ -248,6 +254,12 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     log,
     recordBytesMax,
     snapshots,
+    tables: new TableChunks({
+      group,
+      placeOf: (owner) => streams.tablePlaceOf(owner),
+      open: (path, mode) => new SequentialFile(path, mode),
+    }),
+    offerTables: (slots, to) => tableMoves.offer(slots, to),
     usage: () => streams.usage(),
     scan: async (slots) => {
       const fileName = await walk(slots), file = disk.openToRead(fileName);

@@ -2,8 +2,6 @@
 //
 // `../script.ts` explains the notation. In addition, {reply} is the last reply of a row's `before`.
 // Each row starts with `k` as a fresh copy of the dataset's key `d`, and without a key `t`.
-import { PageScheme } from "../../../src/tables/page_format.ts";
-import { pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
 import type { Complexity } from "../measurement.ts";
 
 /**
@@ -57,27 +55,6 @@ const INDEX: string = "FT.CREATE i PREFIX 1 doc SCHEMA g TAG";
 const SECOND_DATABASE: string = "SELECT 2; MSET [f# {pad}]";
 const VERSION_ID: string = "0".repeat(16);
 const LOADING: string = `TABLE.LOAD BEGIN t ${VERSION_ID}`;
-const TABLE: string = `${LOADING}; ${tableVersion()}; TABLE.LOAD COMMIT t ${VERSION_ID} 1 32 1`;
-
-/** Returns a script that stores the schema and the one page of a table whose one row has the ID 1. */
-function tableVersion(): string {
-  const scheme = new PageScheme(VERSION_ID, 1, 0);
-  const row = [1, 0, 0, 0, 0];
-  const page = Int32Array.of(0, 0, scheme.headerWords + row.length, ...row);
-  scheme.seal(page, 0, 0);
-  const bytes = Array.from(new Uint8Array(page.buffer), (byte, i) => `SET u8 ${8 * i} ${byte}`);
-  const columns = [{ name: "x", type: { name: "int64" }, nullCount: 0 }];
-  const schema = JSON.stringify({ format: 1, pageCount: 1, binBits: 0, keys: columns, columns });
-  return `SET ${schemaKey("t", VERSION_ID)} ${schema}; ` +
-    `BITFIELD ${pagePrefix("t", VERSION_ID)}0 ${bytes.join(" ")}`;
-}
-
-/** Returns the header, the slots, and the one key of a part that erases that row. */
-function erasurePart(): string {
-  const words = [[1, 0, 5, 0, 3, 1], [0], [0, 2], [1, 0]];
-  return words.map((each) => String.fromCharCode(...new Uint8Array(Int32Array.from(each).buffer)))
-    .join(" ");
-}
 
 const ANY_TYPE: readonly Row[] = [
   ...rows("1", "edits", [
@@ -351,18 +328,14 @@ export const DATASETS: readonly Dataset[] = [{
       `${SECOND_DATABASE}; FLUSHDB ASYNC`,
       "FLUSHALL ASYNC",
       `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID} 1`,
-      `TABLE.DROP t; ${TABLE}`,
-      `TABLE.DROP t; ${TABLE}; TABLE.SWITCH t 1`,
-      `TABLE.DROP t; ${TABLE}; TABLE.ERASE t IDS 1`,
     ]),
     ...rows("N", "edits", [
       `${SECOND_DATABASE}; FLUSHDB SYNC`,
       "FLUSHALL SYNC",
       "DELPREFIX k",
       `TABLE.DROP t; ${LOADING}`,
-      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RESERVE t ${VERSION_ID} 1 1`,
       `TABLE.DROP t; ${LOADING}; TABLE.LOAD ABORT t ${VERSION_ID}`,
-      `TABLE.DROP t; ${TABLE}; TABLE.DROP t`,
+      `TABLE.DROP t; ${LOADING}; TABLE.DROP t`,
       INDEX,
       `${INDEX}; FT.ALTER i SCHEMA ADD n NUMERIC`,
       `${INDEX}; FT.DROPINDEX i`,
@@ -376,6 +349,5 @@ export const DATASETS: readonly Dataset[] = [{
     `FT._SHARD CHANGE ${INDEX}`,
     `${INDEX}; HSET doc g g; FT._SHARD EMPTY i`,
     `${INDEX}; FT._SHARD CHECKSUM none; FT._SHARD SYNC {reply}`,
-    `TABLE.DROP t; ${TABLE}; TABLE._SHARD ERASE t ${VERSION_ID} ${erasurePart()}`,
   ]),
 }];

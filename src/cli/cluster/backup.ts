@@ -7,9 +7,8 @@ import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
 import { Connection, type Endpoint } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { NewFile } from "../transfer/new_file.ts";
-import { TableInventory } from "../transfer/table_inventory.ts";
 import { openEmpty } from "../wal/directory.ts";
-import { GroupTables } from "./group_tables.ts";
+import { checkTableFile, NamedFiles } from "../wal/table_files.ts";
 import { Topology } from "./topology.ts";
 
 /** Saves every shard group under `path`. On failure, removes the directories it created. */
@@ -18,7 +17,6 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
   const before = await slotStatesOf(topology), directories: string[] = [], lines: string[] = [];
   Deno.mkdirSync(path, { recursive: true, mode: 0o700 });
   if (Deno.readDirSync(path).some(() => true)) throw new Error(`${path} is not empty`);
-  const tables = new TableInventory();
   let savedBytes = 0;
   const onBytes = (bytes: number) =>
     output.progress?.(`${formatMemorySize(savedBytes += bytes)} saved`);
@@ -28,7 +26,7 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
       const directory = `${path}/group-${group}`;
       Deno.mkdirSync(directory, { mode: 0o700 });
       directories.push(directory);
-      return saveGroup(topology.primaryOf(group), directory, onBytes, tables);
+      return saveGroup(topology.primaryOf(group), directory, onBytes);
     }));
     for (const [i, result] of results.entries()) {
       if (result.status === "rejected") throw result.reason;
@@ -37,7 +35,6 @@ export async function backUp(seed: Endpoint, path: string, output: ToolOutput): 
     if (await slotStatesOf(topology) !== before) {
       throw new Error("slots have moved during the backup");
     }
-    if (groups.length > 1) tables.requireWhole();
   } catch (error) {
     for (const directory of directories) Deno.removeSync(directory, { recursive: true });
     throw error;
@@ -61,12 +58,11 @@ async function slotStatesOf(topology: Topology): Promise<string> {
   return JSON.stringify(states.map((each) => each.filter(({ state }) => state === "owned")));
 }
 
-/** Saves one shard group's data in `path`, notes its keys in `tables`, and returns its size in bytes. */
+/** Saves one shard group's data in `path`, and returns its size in bytes. */
 async function saveGroup(
   primary: Endpoint,
   path: string,
   onBytes: (bytes: number) => void,
-  tables: TableInventory,
 ): Promise<number> {
   using connection = new Connection(primary);
   using directory = openEmpty(path);
@@ -74,7 +70,7 @@ async function saveGroup(
   const id = await connection.ask(["CLUSTER", "BACKUP"]) as string, { replies } = connection;
   const serverId = crypto.getRandomValues(new Uint8Array(16)), decoder = new CopyDecoder();
   const writer = new DirectoryWriter({ disk: directory.disk, serverId });
-  const ownTables = new GroupTables();
+  const tables = new NamedFiles();
   let manifest: Uint8Array | null = null, bytes = 0;
   try {
     // Write a WAL: effects must be applied in order, and a snapshot is loaded in parallel.
@@ -86,7 +82,7 @@ async function saveGroup(
       for (const { type, payload } of decoder.add(piece)) {
         if (type === COPY_HEADER) manifest = payload;
         else {
-          ownTables.apply(payload);
+          tables.follow(payload, 0, payload.length);
           writer.record(payload);
         }
       }
@@ -99,9 +95,46 @@ async function saveGroup(
     writer.abandon();
     throw error;
   }
-  ownTables.addTo(tables);
+  // Its pages are in other groups too, which may delete them before their point in time.
+  const [unconverted] = tables.unconverted;
+  if (unconverted !== undefined) {
+    throw new Error(
+      `the table '${unconverted}' has not been turned into files: try again once it has, or back up ` +
+        "an earlier release with its own mayfly",
+    );
+  }
+  for (const named of tables.files) {
+    bytes += await saveTableFile(connection, id, path, named.fileName, onBytes);
+  }
+  // The primary keeps dropped files only while it is being read.
+  for (const named of tables.files) {
+    const { isIntact, text } = checkTableFile(directory.disk, named, () => {});
+    if (!isIntact) throw new Error(`${primary.name} has sent a damaged file: ${text}`);
+  }
   using file = new NewFile(`${path}/${BACKUP_MANIFEST}`);
   file.write(manifest);
   file.keep();
   return bytes;
+}
+
+/** Returns the file's length. */
+async function saveTableFile(
+  connection: Connection,
+  backupId: string,
+  path: string,
+  fileName: string,
+  onBytes: (bytes: number) => void,
+): Promise<number> {
+  const { replies } = connection;
+  using file = new NewFile(`${path}/${fileName}`);
+  let offset = 0;
+  while (true) {
+    await connection.request(["CLUSTER", "BACKUP", backupId, fileName, `${offset}`]);
+    if (replies.isNull) break;
+    file.write(replies.bytes.subarray(replies.start, replies.end));
+    offset += replies.end - replies.start;
+    onBytes(replies.end - replies.start);
+  }
+  file.keep();
+  return offset;
 }

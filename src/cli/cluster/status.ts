@@ -1,6 +1,7 @@
 // The text of `mayfly cluster status`.
 import { parseRanges, slotCount, SLOTS } from "../../bytes/slots.ts";
 import { counted } from "../../config/counted.ts";
+import { formatMemorySize } from "../../config/memory_size.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
 import { type GroupLine, type NodeLine, Topology } from "./topology.ts";
 
@@ -34,7 +35,23 @@ async function groupLines(
     const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
     lines.push(`  migrating ${counted(count, "slot")} to group ${to}`);
   }
-  return lines;
+  return [...lines, ...await tableLines(topology, group)];
+}
+
+/** A group without a primary, or of an earlier release, shows none. */
+async function tableLines(topology: Topology, group: number): Promise<string[]> {
+  if (!topology.hasPrimary(group)) return [];
+  const tables = await askOnce(topology.primaryOf(group), ["CLUSTER", "TABLES"], INFO_MS_MAX).catch(
+    () => [],
+  );
+  return (tables as [string, number, number, number][]).map(
+    ([name, database, versionCount, bytes]) => {
+      const place = database === 0 ? "" : ` in database ${database}`;
+      return `  table ${name}${place}: ${counted(versionCount, "version")}, ${
+        formatMemorySize(bytes)
+      }`;
+    },
+  );
 }
 
 function nodeLine({ host, port, isPrimary, health }: NodeLine, info: string): string {

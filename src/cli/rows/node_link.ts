@@ -10,7 +10,6 @@ import type { RowBatch } from "./row_batch.ts";
 
 /** With this delay between attempts, a lost connection is given up after a few seconds. */
 const RECONNECT_MS = 50;
-const SET = batchWord("SET");
 const encoder = new TextEncoder();
 
 /** The values of some fields of a hash. An absent field is null. */
@@ -60,29 +59,6 @@ export class NodeLink {
       counts[row] = this.#isWrongType("HLEN") ? 0 : this.connection.replies.number;
     });
     return counts;
-  }
-
-  /** Stores the batch's one column as the keys' strings. */
-  async setStrings({ keys, columns: [values] }: RowBatch): Promise<void> {
-    const commands = this.#commands;
-    commands.clear();
-    for (let row = 0; row < keys.count; row++) {
-      commands.entry(SET, 3);
-      commands.key(keys.bytes, keys.startOf(row), keys.endOf(row));
-      commands.bulk(values.bytes, values.startOf(row), values.endOf(row));
-    }
-    await this.#send("SET");
-  }
-
-  /** Returns the keys' strings. */
-  async getStrings(batch: RowBatch): Promise<(Uint8Array | null)[]> {
-    const { replies } = this.connection;
-    const values: (Uint8Array | null)[] = [];
-    await this.askEach("GET", batch, (row) => {
-      const isNull = this.#isWrongType("GET") || replies.isNull;
-      values[row] = isNull ? null : replies.bytes.slice(replies.start, replies.end);
-    });
-    return values;
   }
 
   /** Sends a command that is safe to repeat. Throws an ErrorReply. */

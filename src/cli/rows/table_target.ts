@@ -2,7 +2,6 @@
 // In a cluster, a call that a failover or a moved slot has ended is repeated at the new primary.
 import { setImmediate } from "node:timers/promises";
 import { slotOf } from "../../bytes/slots.ts";
-import { Backoff } from "../../runtime/backoff.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import { askOnce, ConnectionError, type Endpoint, ErrorReply } from "../client/connection.ts";
 import { ClusterMap, SlotsUnserved } from "../transfer/cluster_map.ts";
@@ -29,8 +28,6 @@ export type BatchTask = (batch: RowBatch, link: NodeLink) => Promise<void>;
 export class TableTarget implements Disposable {
   /** It runs before each call, and ends the run by throwing. */
   beforeCall: () => Promise<void> | void = () => {};
-  /** Whether each node gets one call at a time, and a rest after one that was delayed. */
-  sparesReaders: boolean = false;
   readonly #seed: Endpoint;
   readonly #watch: ClusterWatch | null;
   /** The command for each new connection. */
@@ -71,22 +68,15 @@ export class TableTarget implements Disposable {
   /** Runs `task` on parts of the batches. After an error it waits for the running tasks, and throws. */
   async run(batches: Iterable<RowBatch> | AsyncIterable<RowBatch>, task: BatchTask): Promise<void> {
     const running = new Map<Endpoint, Promise<void>[]>();
-    const backoffs = new Map<Endpoint, Backoff>();
-    const callsMax = this.sparesReaders ? 1 : CALLS_PER_NODE;
-    const call = async (node: Endpoint, part: RowBatch): Promise<void> => {
-      const startMs = performance.now();
-      await this.#call(node, part, task);
-      if (this.sparesReaders) await backoffs.getOrInsert(node, new Backoff()).restAfter(startMs);
-    };
     const errors: unknown[] = [];
     try {
       for await (const batch of batches) {
         for (const [node, part] of this.#split(batch)) {
           const calls = running.getOrInsert(node, []);
-          if (calls.length === callsMax) await calls.shift();
+          if (calls.length === CALLS_PER_NODE) await calls.shift();
           if (errors.length > 0) throw errors[0];
           await this.beforeCall();
-          calls.push(call(node, part).catch((error) => void errors.push(error)));
+          calls.push(this.#call(node, part, task).catch((error) => void errors.push(error)));
           // The sockets make progress only while the event loop runs.
           await setImmediate();
         }

@@ -26,8 +26,6 @@ export interface ReadOptions {
   readonly sample?: KeySample | null;
   readonly signal?: AbortSignal;
   readonly onProgress?: () => void;
-  /** See `PagePlanner`. */
-  readonly pageOverheadBytes?: number;
 }
 
 export class EncodedVersion implements Disposable {
@@ -110,7 +108,7 @@ export class EncodedVersion implements Disposable {
   }
 
   /** Yields the progress of each pass, from 0 to 1. */
-  *#steps({ latest, allowsTies, sample, pageOverheadBytes }: ReadOptions): Generator<number> {
+  *#steps({ latest, allowsTies, sample }: ReadOptions): Generator<number> {
     const { table, typed } = this;
     if (latest !== undefined) {
       this.kept = yield* findLatestRows(table, typed.keys, latest, allowsTies);
@@ -122,7 +120,7 @@ export class EncodedVersion implements Disposable {
     }
     checkLiveTypes(this.schema);
     const rows = new Partition(this.#shuffle, this.layout);
-    const planner = new PagePlanner(this.#shuffle, pageOverheadBytes);
+    const planner = new PagePlanner(this.#shuffle);
     this.isChecking = true;
     for (let partition = 0; partition < PARTITIONS; partition++) {
       rows.checkKeys(partition, sample?.keysIn(partition));

@@ -4,7 +4,8 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { Backoff } from "../../runtime/backoff.ts";
 import type { FileChunk } from "../../tables/file_builder.ts";
 import { type LoadPhase, type Manifest, manifestBytes } from "../../tables/manifest.ts";
-import type { RawReply } from "../client/connection.ts";
+import { LOST_FILE } from "../../tables/table_error.ts";
+import { ErrorReply, type RawReply } from "../client/connection.ts";
 import { onStopSignal } from "../stop_signal.ts";
 import type { Words } from "../transfer/log_reader.ts";
 import type { TableClient } from "./table_client.ts";
@@ -12,10 +13,11 @@ import type { TableClient } from "./table_client.ts";
 const RENEWAL_MS = 2000;
 /** Two writes keep the server and the loader busy. */
 const WRITES_MAX = 2;
+/** Each failover or moved slot ends one attempt. */
+const ATTEMPTS_MAX = 4;
 
 /** What a claim needs of a `TableClient`. */
 export interface ClaimClient {
-  readonly target: { readonly map: object | null };
   ask(name: string, command: Words): Promise<RawReply>;
 }
 
@@ -26,14 +28,14 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   sparesReaders: boolean = false;
   /** Why the load was refused, for the server's log. It must have no values of rows. */
   refusal: string | null = null;
-  /** Whether the renewals report the phase, which a cluster's older nodes would reject. */
-  readonly #hasPhases: boolean;
   readonly #ending: AbortController = new AbortController();
   readonly #signals: Disposable | null;
   readonly #writes: Promise<void>[] = [];
   readonly #backoff: Backoff = new Backoff();
   #timer: ReturnType<typeof setInterval> | undefined;
   #isHeld = false;
+  /** The first error of the present attempt's writes. */
+  #writeError: unknown = null;
   #phase: LoadPhase = "reading";
   #progressAtMs: number = performance.now();
 
@@ -46,10 +48,9 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   ) {
     const interrupt = (): void => this.#ending.abort(new Error("the load was interrupted"));
     this.#signals = handlesSignals ? onStopSignal(interrupt) : null;
-    this.#hasPhases = client.target.map === null;
   }
 
-  /** It is aborted by Ctrl-C, when the claim is lost, and when a write fails. */
+  /** It is aborted by Ctrl-C, and when the claim is lost. */
   get signal(): AbortSignal {
     return this.#ending.signal;
   }
@@ -97,8 +98,12 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   /** Starts to write a range of the file with this index. The chunk may change once it resolves. */
   async write(index: number, chunk: FileChunk): Promise<void> {
     if (this.#writes.length >= (this.sparesReaders ? 1 : WRITES_MAX)) await this.#writes.shift();
-    this.signal.throwIfAborted();
-    this.#writes.push(this.#write(index, chunk).catch((error) => this.#ending.abort(error)));
+    this.#throwIfFailed();
+    this.#writes.push(
+      this.#write(index, chunk).catch((error) => {
+        this.#writeError ??= error;
+      }),
+    );
     // The sockets make progress only while the event loop runs.
     await setImmediate();
   }
@@ -106,7 +111,22 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   /** Waits for all writes. Throws if one has failed. */
   async flush(): Promise<void> {
     await Promise.all(this.#writes.splice(0));
-    this.signal.throwIfAborted();
+    this.#throwIfFailed();
+  }
+
+  /** Runs `work`, which creates, writes and commits the files, again if a cluster's new primary lacks them. */
+  async despiteFailover<Result>(work: () => Promise<Result>): Promise<Result> {
+    for (let attempt = 1;; attempt++) {
+      try {
+        return await work();
+      } catch (error) {
+        const { cause = error } = error as Error;
+        const isLost = cause instanceof ErrorReply && cause.reason.startsWith(LOST_FILE);
+        if (!isLost || attempt === ATTEMPTS_MAX) throw error;
+      }
+      await Promise.all(this.#writes.splice(0));
+      this.#writeError = null;
+    }
   }
 
   /** Returns the version's number. */
@@ -123,9 +143,14 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   async [Symbol.asyncDispose](): Promise<void> {
     clearInterval(this.#timer);
     await Promise.all(this.#writes);
-    const reason = this.#hasPhases && this.refusal !== null ? [this.refusal] : [];
+    const reason = this.refusal !== null ? [this.refusal] : [];
     if (this.#isHeld) await this.step("ABORT", ...reason).catch(() => {});
     this.#signals?.[Symbol.dispose]();
+  }
+
+  #throwIfFailed(): void {
+    this.signal.throwIfAborted();
+    if (this.#writeError !== null) throw this.#writeError;
   }
 
   async #end(name: string, args: readonly (string | number | Uint8Array)[]): Promise<RawReply> {
@@ -145,7 +170,6 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
 
   #renew(): Promise<RawReply> {
     const idleMs = Math.floor(performance.now() - this.#progressAtMs);
-    const phase = this.#hasPhases ? [this.#phase, idleMs] : [];
-    return this.step("RENEW", Math.floor(100 * this.progress()), ...phase);
+    return this.step("RENEW", Math.floor(100 * this.progress()), this.#phase, idleMs);
   }
 }

@@ -8,7 +8,6 @@ import { padded } from "../../tables/word_buffer.ts";
 import type { Partition } from "./partition.ts";
 import type { Shuffle } from "./shuffle.ts";
 
-/** A block of the disk, and a size class of the store. */
 const BLOCK_BYTES = 2 ** BLOCK_UNIT_BITS;
 /** The most rows per bin on average, unless the rows are short. More bins would only take memory. */
 const BIN_ROWS = 0.75;
@@ -38,9 +37,8 @@ export class PagePlanner {
   #slice: number = 0;
   #sliceBytes: number = 0;
 
-  /** `overheadBytes` is what a page's blocks hold in addition to its header and rows. */
-  constructor({ rowBytes, rowCount }: Shuffle, overheadBytes: number = CRC_BYTES) {
-    const pageBytes = padded(Math.max(1, rowBytes / FULL_PAGES_MAX), BLOCK_BYTES) - overheadBytes;
+  constructor({ rowBytes, rowCount }: Shuffle) {
+    const pageBytes = padded(Math.max(1, rowBytes / FULL_PAGES_MAX), BLOCK_BYTES) - CRC_BYTES;
     this.#unitBits = unitBitsFor(rowBytes, rowCount);
     const fullCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / pageBytes)));
     const binBits = Math.ceil(Math.log2(rowCount / fullCount / BIN_ROWS));

@@ -1,5 +1,5 @@
 // What a load learns about the served version, to compare the new one with it.
-import { hasFiles, servedVersion, type Version } from "../../tables/manifest.ts";
+import { servedVersion, type Version } from "../../tables/manifest.ts";
 import type { Schema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { KeySample } from "./key_sample.ts";
@@ -25,10 +25,6 @@ export async function findServed(
   const version = servedVersion(manifest);
   if (version === undefined) return null;
   try {
-    if (!hasFiles(manifest)) {
-      const schema = await client.schema(name, version);
-      return schema && { ...version, schema, sample: null };
-    }
     const { pages, scheme } = await openVersionFile(client, name, version);
     const { schema, rowCount } = pages.contents;
     return { ...version, schema, rowCount, sample: await KeySample.read(pages, scheme, seed) };

@@ -9,9 +9,8 @@ import {
   type Version,
   type VersionState,
 } from "../../tables/manifest.ts";
-import { parseSchema, type StringSchema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { manifestKey, schemaKey } from "../../tables/table_keys.ts";
+import { manifestKey } from "../../tables/table_keys.ts";
 import { type ClientOptions, endpointOf } from "../client/client_options.ts";
 import { ErrorReply, type RawReply } from "../client/connection.ts";
 import type { Words } from "../transfer/log_reader.ts";
@@ -58,6 +57,8 @@ export interface TableInfo {
   readonly disk_reads: number;
 }
 
+export const NEEDS_FILES =
+  "the server does not keep this table in files: use the mayfly of its release, or upgrade it";
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class TableClient implements Disposable {
@@ -106,12 +107,6 @@ export class TableClient implements Disposable {
     const bytes = await this.ask(name, ["GET", manifestKey(name)]);
     if (bytes === null) throw new Error(`no such table '${name}'`);
     return parseManifest(bytes as Uint8Array, name);
-  }
-
-  /** Returns null if the schema is missing. */
-  async schema(name: string, { id }: Version): Promise<StringSchema | null> {
-    const bytes = await this.ask(name, ["GET", schemaKey(name, id)]) as Uint8Array | null;
-    return bytes && parseSchema(bytes, `the schema of the table '${name}'`);
   }
 
   /** Returns the file of a kept version. */

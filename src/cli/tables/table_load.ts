@@ -23,13 +23,11 @@ import type { LiveOptions } from "./live_options.ts";
 import { LoadClaim } from "./load_claim.ts";
 import { withServedTypes } from "./served_types.ts";
 import { findServed, type ServedVersion } from "./served_version.ts";
-import { stringOverheadBytes, uploadStrings } from "./string_upload.ts";
-import { type ServerOptions, TableClient } from "./table_client.ts";
+import { NEEDS_FILES, type ServerOptions, TableClient } from "./table_client.ts";
 import { typedColumns } from "./typed_columns.ts";
 import { doubtsAbout, textOf } from "./version_doubts.ts";
 
 const SHOWN_DOUBTS_MAX = 10;
-const STRING_VERSIONS_MAX = 2;
 
 export interface LoadOptions extends ServerOptions, LiveOptions, CheckOptions {
   readonly key?: readonly string[];
@@ -58,7 +56,7 @@ export async function loadTable(
   await using claim = new LoadClaim(client, name, randomId());
   await claim.take();
   const manifest = await client.manifest(name);
-  const inFile = hasFiles(manifest);
+  if (!hasFiles(manifest)) throw new Error(NEEDS_FILES);
   const served = await findServed(client, name, claim.id);
   // `--force` does not ask for other types, because a job may pass it every night.
   const former = options.allow?.includes("types") ? undefined : served?.schema;
@@ -77,15 +75,14 @@ export async function loadTable(
   };
   const rate = new RowRate(options.rate);
   claim.signal.throwIfAborted();
-  const upload = inFile
-    ? uploadFile(version, claim, rate, warn)
-    : uploadStrings(version, claim, rate);
-  const bytes = await upload.catch((cause) => {
-    if (isBug(cause)) throw cause;
-    const reason = (cause as Error).message.replace(/\.$/, "");
-    throw new Error(`${reason}. The new version was not switched to`, { cause });
+  const { bytes, number } = await claim.despiteFailover(async () => {
+    const bytes = await uploadFile(version, claim, rate, warn).catch((cause) => {
+      if (isBug(cause)) throw cause;
+      const reason = (cause as Error).message.replace(/\.$/, "");
+      throw new Error(`${reason}. The new version was not switched to`, { cause });
+    });
+    return { bytes, number: await commit(version, claim, bytes, options) };
   });
-  const number = await commit(version, claim, bytes, inFile, options);
   line.clear();
   const state = options.switch ? "is served" : "is staged";
   const headline = `${name}: version ${number} ${state}, loaded in ${line.seconds.toFixed(2)} s`;
@@ -104,12 +101,8 @@ async function check(
     if (options.version !== undefined && options.version <= manifest.lastNumber) {
       throw new Error(`--version must be above ${manifest.lastNumber}, the table's last number`);
     }
-    if (!hasFiles(manifest) && (options.keep ?? 0) > STRING_VERSIONS_MAX) {
-      throw new Error(`a table that is not in files, as in a cluster, takes only --keep 1 or 2`);
-    }
     await version.read({
       ...options,
-      ...!hasFiles(manifest) && { pageOverheadBytes: stringOverheadBytes(claim) },
       allowsTies: isAllowed(options, "ties"),
       sample: served?.sample ?? null,
       signal: claim.signal,
@@ -147,7 +140,6 @@ async function commit(
   version: EncodedVersion,
   claim: LoadClaim,
   bytes: number,
-  inFile: boolean,
   { version: chosen, maxAge, keep, switch: switches }: LoadOptions,
 ): Promise<number> {
   const committed = claim.commit([
@@ -157,10 +149,11 @@ async function commit(
     ...chosen === undefined ? [] : ["VERSION", chosen],
     ...maxAge === undefined ? [] : ["MAXAGE", maxAge],
     ...switches ? [] : ["STAGE"],
-    ...keep === 1 ? ["ONLY"] : keep !== undefined && inFile ? ["KEEP", keep] : [],
+    ...keep === 1 ? ["ONLY"] : keep !== undefined ? ["KEEP", keep] : [],
   ]);
-  // Freeing the temporary file takes about as long as the server's part.
-  const freed = setImmediate().then(() => version[Symbol.dispose]());
+  // Freeing the temporary file takes about as long as the server's part. A cluster may need it again.
+  const freed = claim.client.target.map === null &&
+    setImmediate().then(() => version[Symbol.dispose]());
   const [number] = await Promise.all([committed, freed]);
   return number;
 }

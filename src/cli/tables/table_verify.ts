@@ -3,12 +3,11 @@ import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { counted } from "../../config/counted.ts";
 import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
-import { decodeDirectory, type Directory } from "../../tables/page_directory.ts";
+import { type Directory } from "../../tables/page_directory.ts";
 import { PageScheme } from "../../tables/page_format.ts";
 import { type Cell, isVariable, NONE, type RowLayout } from "../../tables/row_layout.ts";
 import type { Schema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { pagePrefix } from "../../tables/table_keys.ts";
 import { typeText } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import type { FileTree } from "../sources/file_tree.ts";
@@ -16,13 +15,11 @@ import { openTree } from "../sources/source_tree.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
 import { SkippedKeys } from "../transfer/skipped_keys.ts";
-import { RowRate } from "../rows/row_rate.ts";
 import { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { EncodedVersion } from "./encoded_version.ts";
 import { describeHiddenRows } from "./hidden_rows.ts";
-import { completed, type ServerOptions, TableClient } from "./table_client.ts";
+import { completed, NEEDS_FILES, type ServerOptions, TableClient } from "./table_client.ts";
 import { withServedTypes } from "./served_types.ts";
-import { batchesOf } from "./string_upload.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
 import { openVersionFile } from "./version_file.ts";
 
@@ -86,7 +83,8 @@ async function verifyVersion(
     const missing = options.version === undefined ? "served version" : `version ${options.version}`;
     throw new Error(`the table '${name}' has no ${missing}`);
   }
-  const pages = await (hasFiles(manifest) ? openFile : openStrings)(client, name, stored);
+  if (!hasFiles(manifest)) throw new Error(NEEDS_FILES);
+  const pages = await openFile(client, name, stored);
   const { schema, seed, directory } = pages;
   const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));
   const table = new ParquetDataset(path, output.warn, key, tree);
@@ -118,26 +116,6 @@ async function openFile(client: TableClient, name: string, stored: Version): Pro
     }
   }
   return { ...pages.contents, directory, compare };
-}
-
-async function openStrings(
-  client: TableClient,
-  name: string,
-  stored: Version,
-): Promise<StoredPages> {
-  const schema = await client.schema(name, stored);
-  if (schema === null) throw new Error(`the schema of the table '${name}' is missing`);
-  const directory = decodeDirectory(schema);
-  function compare(version: EncodedVersion, comparison: PageComparison): Promise<void> {
-    const batches = batchesOf(version, directory, pagePrefix(name, stored.id), new RowRate(), []);
-    return client.target.run(batches, async (batch, link) => {
-      for (const [i, page] of (await link.getStrings(batch)).entries()) {
-        const number = Number(batch.keys.textOf(i).split(":").at(-1));
-        comparison.compare(number, batch.columns[0].bytesOf(i), page);
-      }
-    });
-  }
-  return { schema, seed: stored.id, directory, compare };
 }
 
 function checkTypes(typed: TypedColumns, schema: Schema, path: string): void {

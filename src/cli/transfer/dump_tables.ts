@@ -60,7 +60,6 @@ function openOrReport(
 
 function clientOf(host: RestoreHost, database: number): ClaimClient {
   return {
-    target: { map: null },
     async ask(_name: string, command: Words): Promise<RawReply> {
       // A command that waits reads its arguments again, when the next chunk may have replaced them.
       const reply = await host.ask(database, command.map((word) => word.slice()));

@@ -16,6 +16,7 @@ import { DATABASE_MAX, NO_DATABASE, ServerSource, type SourceFilter } from "./se
 import { SkippedKeys } from "./skipped_keys.ts";
 import type { SourceNodes } from "./source_nodes.ts";
 import { watchWrites } from "./write_watch.ts";
+import { partsOf } from "./table_inventory.ts";
 
 const LIBRARY_BYTES_MAX = 2 ** 30;
 /** A larger collection is read in pages, and so not atomically. */
@@ -130,6 +131,11 @@ export class LiveSource implements ImportSource {
     const isWanted = (key: Uint8Array): boolean => {
       if (matches?.(key) === false) return false;
       if (owners[slotOf(key)] === node) return true;
+      // The group of a table's name writes all its pages.
+      const table = partsOf(key)?.name;
+      if (table !== undefined && owners[slotOf(new TextEncoder().encode(table))] === node) {
+        return true;
+      }
       this.#reportStray(new TextDecoder().decode(key));
       return false;
     };

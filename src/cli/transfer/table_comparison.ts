@@ -17,15 +17,13 @@ import { type CopiedTable, TableSpool } from "./table_spool.ts";
 /** A table's digest, or the reason why it has none. */
 export type TableDigest = string | TableError;
 
-/** Returns whether a server keeps its tables in files. A cluster, Redis and 0.12.0 keep strings. */
+/** Returns whether a server keeps its tables in files. Redis and 0.12.0 keep strings. */
 export async function keepsFiles(server: Endpoint): Promise<boolean> {
   const reason = await askOnce(server, ["TABLE.LOAD", "RESTORE"]).then(() => "", (error) => {
     if (error instanceof ErrorReply) return error.reason;
     throw error;
   });
-  if (!reason.includes("wrong number of arguments")) return false;
-  // HELLO needs no permission.
-  return !`${await askOnce(server, ["HELLO", "2"])}`.includes("mode,cluster");
+  return reason.includes("wrong number of arguments");
 }
 
 /** Reads the tables of an RDB file or a server, and returns the digests of those with these labels. */

@@ -1,7 +1,5 @@
 // Keeps an import of strings from leaving a part of a table in service. It holds the manifests back until all
 // other keys are stored, and then stores those of the whole tables.
-import { isTableKey } from "../../config/table_prefix.ts";
-import { TABLES_LEVEL } from "../../process/format_levels.ts";
 import { manifestIn } from "../../tables/manifest.ts";
 import { parseTableKey } from "../../tables/table_keys.ts";
 import { askOnce, type Endpoint } from "../client/connection.ts";
@@ -13,8 +11,6 @@ import type { SkippedKeys } from "./skipped_keys.ts";
 import { manifestNameOf, TableInventory } from "./table_inventory.ts";
 import { stringStoredBy } from "./table_selection.ts";
 
-const LOW_LEVEL = `tables need format level ${TABLES_LEVEL}: upgrade every node of the target, ` +
-  `and run mayfly cluster set-format ${TABLES_LEVEL}`;
 const TOO_MANY_VERSIONS =
   "0.12.0 reads at most two versions of a table (discard the others in the source)";
 const ADVICE = "so it is not served (import it again, or free its pages with mayfly table drop)";
@@ -33,7 +29,6 @@ export class TableGate {
   readonly #held: HeldManifest[] = [];
   /** The names of the tables of which the target has rejected a key. */
   readonly #rejected = new Set<string>();
-  #allowsTables: Promise<boolean> | undefined;
 
   /** `primaries` are those of the target's cluster, or the single server. */
   constructor(primaries: readonly Endpoint[], skipped: SkippedKeys) {
@@ -46,16 +41,10 @@ export class TableGate {
   }
 
   /** Returns the part of a batch that may be stored now. */
-  async filter(batch: CommandBatch, database: number): Promise<CommandBatch> {
+  filter(batch: CommandBatch, database: number): CommandBatch {
     const keys = Array.from({ length: batch.count }, (_, entry) => batch.keyOf(entry));
-    this.#allowsTables ??= allowTables(this.#primaries);
-    const allowsTables = await this.#allowsTables;
     const rest = new CommandBatch();
     for (const [entry, key] of keys.entries()) {
-      if (!allowsTables && isTableKey(key, 0, key.length)) {
-        this.#skipped.add(LOW_LEVEL, batch.keyTextOf(entry), database);
-        continue;
-      }
       this.#inventory.add(database, key, () => stringStoredBy(batch.commands(entry)[0]));
       const name = manifestNameOf(key);
       if (name === null) rest.copyEntry(batch, entry);
@@ -89,15 +78,6 @@ export class TableGate {
       else this.#skipped.add(`keys of the table were skipped, ${ADVICE}`, name, database);
     }
   }
-}
-
-/** A server that does not report a level takes tables as any strings. */
-async function allowTables(primaries: readonly Endpoint[]): Promise<boolean> {
-  for (const primary of primaries) {
-    const info = await askOnce(primary, ["INFO", "replication"]).catch(() => "");
-    if (Number(/^cluster_format_level:(\d+)/m.exec(`${info}`)?.[1]) < TABLES_LEVEL) return false;
-  }
-  return true;
 }
 
 async function hasEarlierRelease(primaries: readonly Endpoint[]): Promise<boolean> {

@@ -1,6 +1,6 @@
 // Notes which keys of tables a copy has, and finds the tables that it has only a part of.
 //
-// A table's pages are spread over the shard groups, which are copied at different times. A version's
+// Where a table is strings, as in 0.12.0, a scan or a cluster's groups are copied at different times. A version's
 // keys exist before a manifest names it, and are deleted only afterwards, so a copy that has all the
 // keys that its manifest names has a whole table. A page without its schema could never be freed.
 import { grown } from "../../bytes/grown_array.ts";
@@ -68,31 +68,12 @@ export class TableInventory {
 
   /** Takes any key. Only for a manifest does it call `read`, which returns null for another type. */
   add(database: number, key: Uint8Array, read: () => Uint8Array | null): void {
-    this.#change(database, key, read);
-  }
-
-  remove(database: number, key: Uint8Array): void {
-    this.#change(database, key, null);
-  }
-
-  /** Removes the keys of a database, or of all for a negative number. */
-  flush(database: number): void {
-    for (const [label, table] of this.#tables) {
-      if (database < 0 || table.database === database) this.#tables.delete(label);
-    }
-  }
-
-  /** Adds the keys of another shard group. `numberOf` translates its databases. */
-  merge(other: TableInventory, numberOf: (database: number) => number): void {
-    for (const { database, name, manifest, versions } of other.#tables.values()) {
-      const table = this.#tableOf(numberOf(database), name);
-      table.manifest ??= manifest;
-      for (const [id, { hasSchema, pages }] of versions) {
-        const version = versionOf(table, id);
-        version.hasSchema ||= hasSchema;
-        for (const [page, isPresent] of pages.entries()) if (isPresent) setPage(version, page, 1);
-      }
-    }
+    const { name, id, page } = partsOf(key) ?? {};
+    if (name === undefined || (page ?? 0) >= PAGES_MAX) return;
+    const table = this.#tableOf(database, name);
+    if (id === undefined) table.manifest = manifestIn(read(), name);
+    else if (page === undefined) versionOf(table, id).hasSchema = true;
+    else addPage(versionOf(table, id), page);
   }
 
   partialTables(isSelected: KeyTest = null): PartialTable[] {
@@ -116,15 +97,6 @@ export class TableInventory {
     );
   }
 
-  #change(database: number, key: Uint8Array, read: (() => Uint8Array | null) | null): void {
-    const { name, id, page } = partsOf(key) ?? {};
-    if (name === undefined || (page ?? 0) >= PAGES_MAX) return;
-    const table = this.#tableOf(database, name);
-    if (id === undefined) table.manifest = manifestIn(read?.() ?? null, name);
-    else if (page === undefined) versionOf(table, id).hasSchema = read !== null;
-    else setPage(versionOf(table, id), page, read === null ? 0 : 1);
-  }
-
   #tableOf(database: number, name: string): TableKeys {
     const create = (): TableKeys => ({ database, name, manifest: null, versions: new Map() });
     return this.#tables.getOrInsertComputed(`${database} ${name}`, create);
@@ -139,9 +111,9 @@ function versionOf({ versions }: TableKeys, id: string): VersionKeys {
   return versions.getOrInsertComputed(id, () => ({ hasSchema: false, pages: new Uint8Array(0) }));
 }
 
-function setPage(version: VersionKeys, page: number, isPresent: 0 | 1): void {
+function addPage(version: VersionKeys, page: number): void {
   if (page >= version.pages.length) version.pages = grown(version.pages, 2 * page + 1);
-  version.pages[page] = isPresent;
+  version.pages[page] = 1;
 }
 
 function flawOf(table: TableKeys, isWanted: (key: string) => boolean): string | null {

@@ -50,17 +50,19 @@ export async function restoreTable(
     rowCount: descriptions[index].rowCount,
     bytes: fileBytesOf(descriptions[index]),
   }));
-  await claim.create(versions.map(({ bytes }) => bytes));
   const allBytes = versions.reduce((sum, { bytes }) => sum + bytes, 0);
-  let doneBytes = 0;
-  claim.progress = () => doneBytes / allBytes;
-  for (const [index, version] of copied.entries()) {
-    for (const chunk of version.chunksOf(descriptions[index])) {
-      await claim.write(index, chunk);
-      doneBytes += chunk.bytes.length;
-      onStep();
+  await claim.despiteFailover(async () => {
+    await claim.create(versions.map(({ bytes }) => bytes));
+    let doneBytes = 0;
+    claim.progress = () => doneBytes / allBytes;
+    for (const [index, version] of copied.entries()) {
+      for (const chunk of version.chunksOf(descriptions[index])) {
+        await claim.write(index, chunk);
+        doneBytes += chunk.bytes.length;
+        onStep();
+      }
     }
-  }
-  await claim.restore({ ...manifest, format: FILES_FORMAT, versions, claim: null });
+    await claim.restore({ ...manifest, format: FILES_FORMAT, versions, claim: null });
+  });
   return copied.reduce((sum, { damagedCount }) => sum + damagedCount, 0);
 }

@@ -53,7 +53,7 @@ export class TableTransfer implements Disposable {
     const copied = copyablePart(batch, database, skipped);
     this.#keepsFiles ??= keepsFiles(target);
     if (await this.#keepsFiles) return this.#spool.takeFrom(copied, database);
-    return await this.#gate.filter(copied, database);
+    return this.#gate.filter(copied, database);
   }
 
   /** Puts the whole tables into service, and reports the others. */

@@ -38,6 +38,8 @@ export interface FileCheck {
 export class NamedFiles implements RecordTarget {
   /** By the database, and then by the table's name. */
   readonly #databases = new Map<number, Map<string, readonly NamedFile[]>>();
+  /** The names of the tables that have been seen as strings. */
+  readonly unconverted = new Set<string>();
   #bytes: Uint8Array = new Uint8Array(0);
   #reader: EffectReader = new EffectReader(this.#bytes);
 
@@ -72,6 +74,7 @@ export class NamedFiles implements RecordTarget {
     if (name === null) return;
     const isString = kind === PUT && type === VALUE_STRING;
     const manifest = manifestIn(isString ? bytes.subarray(valueStart, valueEnd) : null, name);
+    if (manifest !== null && !hasFiles(manifest)) this.unconverted.add(name);
     const versions = manifest !== null && hasFiles(manifest) ? manifest.versions : [];
     this.#databases.getOrInsert(database, new Map()).set(
       name,

@@ -1,4 +1,5 @@
 // The interface to a shard group's snapshots, each of which holds the keys and the slot table.
+import type { StoredTables } from "../../process/cluster_requests.ts";
 import type { CommittedRecord } from "../replication/batch.ts";
 import type { CatalogUpdate } from "./definitions.ts";
 import type { SlotTableEntry } from "./slot_table.ts";
@@ -41,7 +42,7 @@ export class SnapshotCorrupt extends Error {
   }
 }
 
-/** The log's share of --cluster-max-bytes. The rest holds two snapshots. */
+/** The log's share of --cluster-max-bytes. The rest holds two snapshots, and the tables. */
 export const LOG_SHARE = 1 / 3;
 
 export interface StorageUsage {
@@ -50,6 +51,8 @@ export interface StorageUsage {
   /** The log's own limit, and what the account may still store; Infinity if not known. */
   readonly logBytesMax: number;
   readonly freeBytes: number;
+  /** What the limit of the snapshots' stream leaves; Infinity if it has none. */
+  readonly snapshotsFreeBytes: number;
 }
 
 export interface CleanUpRules {
@@ -84,4 +87,16 @@ export interface GroupSnapshots {
   /** Deletes superseded snapshots and the remains of interrupted uploads. */
   cleanUp(rules: CleanUpRules): Promise<void>;
   deleteAll(): Promise<void>;
+}
+
+/** The storage of a shard group's table files, by their versions' IDs. All methods throw on failure. */
+export interface GroupTables {
+  list(): Promise<StoredTables>;
+  /** Does nothing if the file is stored already. */
+  upload(id: string, path: string): Promise<void>;
+  /** Fills a file of the right length from the storage of `group`, and checks it. */
+  download(id: string, path: string, group: number): Promise<void>;
+  remove(ids: readonly string[]): Promise<void>;
+  /** Deletes the remains of interrupted uploads. */
+  removeRemains(): Promise<void>;
 }

@@ -59,7 +59,12 @@ export interface OutgoingOptions {
   clockMs(): number;
   /** The mean size of this group's slots. */
   bytesPerSlot(): number;
-  copy(slots: readonly SlotRange[]): SlotCopy;
+  /**
+   * Offers the files of these slots' tables to the group. Resolves to true if it has them all. It keeps
+   * them only while the offer is repeated, until their manifests arrive.
+   */
+  offerTables(slots: readonly SlotRange[], group: number): Promise<boolean>;
+  copy(slots: readonly SlotRange[], group: number): SlotCopy;
   /**
    * Pauses commands for these slots. Resolves once the running commands have ended and the copy has
    * their changes, or to false on a timeout.
@@ -143,6 +148,8 @@ export class OutgoingMigration {
   async #move(offered: SlotMove): Promise<boolean> {
     const { group, slotTable, log, ask, oldestMs, copy, hold, release, randomId } = this.#options;
     const { slots, peer } = offered, move = slotTable.nextMove(slots);
+    const hasTables = (): Promise<boolean> => this.#options.offerTables(slots, peer);
+    if (!await hasTables()) return false;
     const attempt = { id: randomId(), from: group };
     const response = await ask(peer, {
       type: "begin",
@@ -153,7 +160,7 @@ export class OutgoingMigration {
     });
     if (response === "retired") await this.cancel(peer);
     if (response !== "ok") return false;
-    const copying = copy(slots);
+    const copying = copy(slots, peer);
     let isHeld = false, isGiven = false, pieces = 0;
     const putAll = async () => {
       while (this.#areAll(SLOT_OFFERED, offered)) {
@@ -169,7 +176,8 @@ export class OutgoingMigration {
     try {
       if (!await putAll()) return false;
       isHeld = true;
-      if (!await hold(slots) || !await putAll()) return false;
+      // A version may have been added during the copy.
+      if (!await hold(slots) || !await putAll() || !await hasTables()) return false;
       // The record changes nothing if the slots were withdrawn before it committed.
       isGiven = await log({ step: "give", slots, peer, move }) && this.#areAll(SLOT_GIVEN, offered);
       copying.end();

@@ -17,7 +17,7 @@ import {
   type MigrationResponse,
   REQUEST_OVERHEAD_BYTES,
 } from "./migration_messages.ts";
-import { OutgoingMigration, type SlotCopy } from "./outgoing_migration.ts";
+import { OutgoingMigration, type OutgoingOptions, type SlotCopy } from "./outgoing_migration.ts";
 import { type ImportOptions, SlotImport } from "./slot_import.ts";
 import { deleteSlotKeys } from "./slot_keys.ts";
 import { SlotOwners } from "./slot_owners.ts";
@@ -28,12 +28,15 @@ import { StrayKeys } from "./stray_keys.ts";
 const HELD_BYTES_MAX = 65_536;
 /** Commands are also paused if the copy has not caught up with the writes after this long. */
 const CATCH_UP_MS_MAX = 5000;
+/** The interval at which a copy repeats the offer of its tables. */
+const OFFER_MS = 2000;
 export const NOT_PRIMARY = "this node is not the primary of its shard group";
 
 export interface SlotManagerOptions
   extends
     Omit<ImportOptions, "slots" | "adopt" | "hasSpace" | "drain">,
     Pick<KeyCopyOptions, "scan">,
+    Pick<OutgoingOptions, "offerTables">,
     Omit<AdoptionOptions, "store"> {
   readonly slotRoutes: SlotRoutes;
   readonly ring: Ring;
@@ -162,7 +165,8 @@ export class SlotManager {
       oldestMs: () => toWallMs(slotRoutes.oldestClockMs),
       clockMs: () => toWallMs(clock.nowMs()),
       bytesPerSlot: () => store.uncompressedBytes() / owners.table.heldCount,
-      copy: (slots) => this.#startSlotCopy(slots, isPrimary),
+      offerTables: this.#options.offerTables,
+      copy: (slots, peer) => this.#startSlotCopy(slots, peer, isPrimary),
       hold: (slots) => this.#hold(slots, isPrimary),
       release: (taken) => {
         if (isPrimary()) owners.release(taken);
@@ -281,8 +285,9 @@ export class SlotManager {
     return deleteSlotKeys({ ...this.#options, isSelected, mayContinue, pause });
   }
 
-  #startSlotCopy(slots: readonly SlotRange[], isPrimary: () => boolean): SlotCopy {
-    const { store, settings, catalog, catalogVersion, serverLog } = this.#options;
+  #startSlotCopy(slots: readonly SlotRange[], peer: number, isPrimary: () => boolean): SlotCopy {
+    const { store, settings, catalog, catalogVersion, serverLog, offerTables } = this.#options;
+    const offers = setInterval(() => offerTables(slots, peer), OFFER_MS);
     let started: ReturnType<SlotManager["startCopy"]> | null = null, hasEnded = false;
     store.ruleState.countMigration(1);
     const openGate = store.renameGate.close();
@@ -316,6 +321,7 @@ export class SlotManager {
       end: () => {
         if (hasEnded) return;
         hasEnded = true;
+        clearInterval(offers);
         store.ruleState.countMigration(-1);
         openGate();
         started?.stopWatching();

@@ -3,12 +3,14 @@ import type { Config } from "../../config/config.ts";
 import { RECORD_BYTES_MAX } from "../../limits.ts";
 import { LOG_SHARE, type StorageUsage } from "../migration/group_snapshots.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { ChunkStream } from "./chunk_stream.ts";
 import { CODE, hasCode, type JetStream } from "./jetstream_api.ts";
 import { JetStreamLog } from "./jetstream_log.ts";
 import { ManagedStream, REPLICAS, StreamRejected } from "./managed_stream.ts";
 import { SnapshotStore } from "./snapshot_store.ts";
 import type { Copies } from "./stream_copies.ts";
 import { logStreamOf, snapshotStreamOf, subjectOf } from "./subjects.ts";
+import type { TablePlace } from "./table_chunks.ts";
 
 /** Reserved in each message for NATS headers. */
 const MESSAGE_HEADER_BYTES = 1024;
@@ -32,6 +34,7 @@ export class GroupStreams {
   readonly #jetStream: JetStream;
   readonly #logStream: ManagedStream;
   readonly #snapshotStream: ManagedStream;
+  readonly #cluster: string;
   readonly #serverLog: ServerLog;
   #restoring: Promise<void> | null = null;
 
@@ -44,6 +47,7 @@ export class GroupStreams {
       subject = subjectOf(cluster, group, "snapshot");
     const restore = () => this.#restore();
     this.#jetStream = jetStream;
+    this.#cluster = cluster;
     this.#serverLog = serverLog;
     this.recordBytesMax = Math.min(RECORD_BYTES_MAX, payloadBytes - MESSAGE_HEADER_BYTES);
     this.#logStream = new ManagedStream(jetStream, log, share(LOG_SHARE));
@@ -53,12 +57,17 @@ export class GroupStreams {
       share(1 - LOG_SHARE),
     );
     this.log = new JetStreamLog(jetStream, log, restore);
-    this.snapshots = new SnapshotStore(
-      jetStream,
-      { stream, subject },
-      this.recordBytesMax,
-      restore,
-    );
+    const chunks = new ChunkStream(jetStream, stream, this.recordBytesMax);
+    this.snapshots = new SnapshotStore(chunks, subject, restore);
+  }
+
+  /** Returns where any group of the cluster stores the files of its tables. */
+  tablePlaceOf(group: number): TablePlace {
+    const stream = snapshotStreamOf(this.#cluster, group);
+    return {
+      chunks: new ChunkStream(this.#jetStream, stream, this.recordBytesMax),
+      subject: `${subjectOf(this.#cluster, group, "snapshot")}.table`,
+    };
   }
 
   /**
@@ -123,7 +132,9 @@ export class GroupStreams {
     const { storage = 0, limits } = tier ?? account ?? {}, limit = limits?.max_storage ?? -1;
     // Usage includes all replicas. The limit of a tier is per replica.
     const freeBytes = (limit * (tier === undefined ? 1 : replicas) - storage) / replicas;
+    const { config: { max_bytes: snapshotsBytesMax }, state } = snapshots;
     return {
+      snapshotsFreeBytes: snapshotsBytesMax > 0 ? snapshotsBytesMax - state.bytes : Infinity,
       logBytes: log.state.bytes,
       logRecords: log.state.messages,
       logBytesMax: logBytesMax > 0 ? logBytesMax : Infinity,

@@ -42,7 +42,7 @@ export interface JetStream {
   readonly manager: JetStreamManager;
   /** A manager with a short timeout, for read-only requests. */
   readonly queries: JetStreamManager;
-  /** Provides the connection for the chunks of snapshots. */
+  /** Provides the connection for the chunks of snapshots and tables. */
   readonly transfer: TransferRunner;
 }
 

@@ -5,7 +5,7 @@
 //   <subject>.note.<id>      the manifest of a snapshot that a renewal claim names
 //
 // A snapshot exists once its manifest is published. The chunks are read back before that, so that
-// the log can safely be trimmed. They travel on a connection of their own.
+// the log can safely be trimmed. The stream also has the files of tables.
 import { crc32 } from "node:zlib";
 import type { DiskFile } from "../../wal/disk/disk_interface.ts";
 import { decodeJson, encodeJson } from "../bigint_json.ts";
@@ -16,67 +16,44 @@ import {
   type SnapshotPosition,
   StorageFull,
 } from "../migration/group_snapshots.ts";
-import { Backoff } from "../../runtime/backoff.ts";
 import { sleep } from "../../runtime/sleep.ts";
-import { LARGE_BYTES_MIN } from "./buffer_garbage.ts";
-import { messageOf } from "./error_log.ts";
 import {
-  CODE,
-  hasCode,
-  isFull,
-  type JetStream,
-  publish,
-  type StreamNames,
-} from "./jetstream_api.ts";
-import { StreamConsumer } from "./stream_consumer.ts";
+  type ChunkStream,
+  NEVER,
+  PUBLISH_TIMEOUT_MS,
+  RETRY_MS,
+  type StoredChunks,
+  UPLOAD_ATTEMPTS,
+} from "./chunk_stream.ts";
+import { messageOf } from "./error_log.ts";
+import { CODE, hasCode, isFull, type JetStream, publish } from "./jetstream_api.ts";
 
-/** The chunks that are uploaded at once. */
-const ROUND_CHUNKS = 8;
-
-export interface SnapshotManifest extends SnapshotPosition {
+export interface SnapshotManifest extends SnapshotPosition, StoredChunks {
   readonly id: string;
-  /** The stream sequence of the first chunk. */
-  readonly first: number;
-  readonly pieces: number;
-  readonly bytes: number;
-  readonly checksum: number;
   /** The file name, which must match the sequence in the file's header. */
   readonly name: string;
 }
 
 type ManifestFields = Pick<SnapshotManifest, "id" | "name" | "records" | "coveredBy" | "slots">;
-type StoredChunks = Pick<SnapshotManifest, "first" | "pieces" | "bytes" | "checksum">;
 
-const NEVER: GivesWay = () => false;
 const LATEST = "latest";
 const EXPECTED_SUBJECT_SEQUENCE = "Nats-Expected-Last-Subject-Sequence";
-const PUBLISH_TIMEOUT_MS = 10_000;
-/** NATS 2.10 may place a consumer on a server that is down, and streams elect new leaders. */
-const UPLOAD_ATTEMPTS = 3;
-const DOWNLOAD_ATTEMPTS = 12;
-const RETRY_MS = 200;
 
 export class SnapshotStore {
   readonly #jetStream: JetStream;
   readonly #stream: string;
   readonly #subject: string;
-  readonly #chunkBytes: number;
+  readonly #chunks: ChunkStream;
   readonly #restore: () => Promise<void>;
   /** The IDs of this node's uploads in progress. */
   readonly #uploading = new Set<string>();
 
   /** `restore` creates the stream again if it is lost. */
-  constructor(
-    jetStream: JetStream,
-    { stream, subject }: StreamNames,
-    chunkBytes: number,
-    restore: () => Promise<void>,
-  ) {
-    this.#jetStream = jetStream;
-    this.#stream = stream;
+  constructor(chunks: ChunkStream, subject: string, restore: () => Promise<void>) {
+    this.#jetStream = chunks.jetStream;
+    this.#stream = chunks.stream;
     this.#subject = subject;
-    // Larger chunks would stop this thread for full garbage collections when they are read back.
-    this.#chunkBytes = Math.min(chunkBytes, LARGE_BYTES_MIN - 1);
+    this.#chunks = chunks;
     this.#restore = restore;
   }
 
@@ -111,26 +88,29 @@ export class SnapshotStore {
     version: number,
     givesWay: GivesWay = NEVER,
   ): Promise<SnapshotManifest> {
+    const read = (into: Uint8Array, offset: number): void => {
+      if (file.read(into, offset) < into.length) throw new Error("the snapshot file is truncated");
+    };
+    const source = { bytes: file.sizeBytes(), read };
     for (let attempt = 1;; attempt++) {
       // A chunk of a failed attempt may still arrive, so each attempt has its own subject.
       const id = attempt === 1 ? fields.id : `${fields.id}-${attempt}`;
       this.#uploading.add(id);
       let isPublishing = false;
       try {
-        const chunks = await this.#transfer(
-          (jetStream) => this.#uploadChunks(jetStream, file, id, givesWay),
-          NEVER,
-        );
+        const chunks = await this.#chunks.upload(this.#pieceSubject(id), source, givesWay);
         const manifest = { ...fields, id, ...chunks };
         await this.download(manifest, null, givesWay);
         isPublishing = true;
         if (fields.records === null) await this.#publish(this.#noteSubject(fields.id), manifest);
         else await this.#publishLatest(manifest, version);
-        if (!await this.#isComplete(manifest)) throw new Error("another node deleted the upload");
+        if (!await this.#chunks.hasAll(this.#pieceSubject(id), chunks.pieces)) {
+          throw new Error("another node deleted the upload");
+        }
         return manifest;
       } catch (error) {
         // After a timeout the manifest may exist, in which case its chunks must be kept.
-        if (!isPublishing || isFull(error)) await this.#deleteUpload(id);
+        if (!isPublishing || isFull(error)) await this.#chunks.discard(this.#pieceSubject(id));
         if (isFull(error)) throw new StorageFull(`no space for a snapshot: ${messageOf(error)}`);
         if (isPublishing || attempt === UPLOAD_ATTEMPTS) throw error;
         this.#jetStream.errors.report("upload a snapshot", error);
@@ -141,53 +121,6 @@ export class SnapshotStore {
     }
   }
 
-  #transfer<Result>(
-    run: (jetStream: JetStream) => Promise<Result>,
-    givesWay: GivesWay,
-  ): Promise<Result> {
-    const jetStream = this.#jetStream;
-    return jetStream.transfer((connection) => run({ ...jetStream, connection }), givesWay);
-  }
-
-  async #uploadChunks(
-    jetStream: JetStream,
-    file: DiskFile,
-    id: string,
-    givesWay: GivesWay,
-  ): Promise<StoredChunks> {
-    const subject = this.#pieceSubject(id);
-    const size = file.sizeBytes();
-    const buffer = new Uint8Array(Math.min(size, ROUND_CHUNKS * this.#chunkBytes));
-    const backoff = new Backoff();
-    const stored = { first: 0, pieces: 0, bytes: size, checksum: 0 };
-    for (let at = 0; at < size; at += buffer.length) {
-      const bytes = buffer.subarray(0, size - at);
-      if (file.read(bytes, at) !== bytes.length) throw new Error("the snapshot file is truncated");
-      stored.checksum = crc32(bytes, stored.checksum);
-      const sentAtMs = performance.now();
-      const sequences = await this.#publishChunks(jetStream, subject, bytes);
-      stored.first ||= sequences[0];
-      stored.pieces += sequences.length;
-      if (givesWay()) await backoff.restAfter(sentAtMs);
-    }
-    return stored;
-  }
-
-  /** Returns the chunks' sequences. Even if one fails, it waits for all. */
-  async #publishChunks(
-    jetStream: JetStream,
-    subject: string,
-    bytes: Uint8Array,
-  ): Promise<number[]> {
-    const sequences: Promise<number>[] = [];
-    for (let at = 0; at < bytes.length; at += this.#chunkBytes) {
-      const chunk = bytes.subarray(at, at + this.#chunkBytes);
-      sequences.push(publish(jetStream, subject, chunk, PUBLISH_TIMEOUT_MS));
-    }
-    await Promise.allSettled(sequences);
-    return Promise.all(sequences);
-  }
-
   /**
    * Downloads a snapshot, or only verifies it if `into` is null. An interrupted download resumes.
    */
@@ -196,36 +129,28 @@ export class SnapshotStore {
     into: DiskFile | null,
     givesWay: GivesWay = NEVER,
   ): Promise<void> {
-    const names = { stream: this.#stream, subject: this.#pieceSubject(manifest.id) };
-    const damaged = (what: string) =>
+    const damaged = (what: string): SnapshotCorrupt =>
       new SnapshotCorrupt(`the snapshot is ${what}`, manifest.records?.at(-1)?.sequence ?? 0);
-    let from = manifest.first, pieces = 0, at = 0, checksum = 0;
-    for (let failures = 0; pieces < manifest.pieces; failures++) {
-      if (failures === DOWNLOAD_ATTEMPTS) throw new Error("the snapshot download was interrupted");
-      if (failures > 0) await sleep(RETRY_MS);
-      if (!await this.#isComplete(manifest)) throw damaged("incomplete");
-      await this.#transfer(async (jetStream) => {
-        const consumer = new StreamConsumer(jetStream, { ...names, from, endsWhenIdle: true });
-        try {
-          for (; pieces < manifest.pieces; pieces++, failures = 0) {
-            const record = await consumer.next();
-            if (record === null) break;
-            checksum = crc32(record.bytes, checksum);
-            into?.write(record.bytes, at);
-            at += record.bytes.length;
-            from = record.sequence + 1;
-          }
-        } finally {
-          consumer.stop();
-        }
-      }, givesWay);
+    let at = 0;
+    let checksum = 0;
+    const take = (chunk: Uint8Array): void => {
+      checksum = crc32(chunk, checksum);
+      into?.write(chunk, at);
+      at += chunk.length;
+    };
+    const subject = this.#pieceSubject(manifest.id);
+    if (!await this.#chunks.download(subject, manifest, take, givesWay)) {
+      throw damaged("incomplete");
     }
     if (at !== manifest.bytes || checksum !== manifest.checksum) throw damaged("corrupt");
   }
 
   /** Deletes what the latest snapshot does not need. */
   async cleanUp({ keepsRenewals, confirm }: CleanUpRules): Promise<void> {
-    const counts = await this.#countMessages(`${this.#subject}.>`);
+    const counts = {
+      ...await this.#chunks.count(this.#pieceSubject("*")),
+      ...await this.#chunks.count(this.#noteSubject("*")),
+    };
     const { manifest: latest, version } = await this.#readManifest(LATEST);
     const ids = [...this.#uploading, ...latest === null ? [] : [latest.id]];
     const kept = new Set([this.#noteSubject(LATEST), ...ids.map((id) => this.#pieceSubject(id))]);
@@ -244,28 +169,12 @@ export class SnapshotStore {
       });
     }
     const { streams } = this.#jetStream.manager;
-    for (const filter of unused) await streams.purge(this.#stream, { filter });
+    for (const filter of unused) await this.#chunks.purge(filter);
     await streams.purge(this.#stream, { filter: this.#noteSubject(LATEST), keep: 1 });
   }
 
   async deleteAll(): Promise<void> {
     await this.#jetStream.manager.streams.purge(this.#stream);
-  }
-
-  async #deleteUpload(id: string): Promise<void> {
-    const { manager, errors } = this.#jetStream;
-    await manager.streams.purge(this.#stream, { filter: this.#pieceSubject(id) })
-      .catch((error) => errors.report("delete a failed upload", error));
-  }
-
-  async #isComplete({ id, pieces }: SnapshotManifest): Promise<boolean> {
-    const subject = this.#pieceSubject(id);
-    return (await this.#countMessages(subject))[subject] === pieces;
-  }
-
-  async #countMessages(filter: string): Promise<Record<string, number>> {
-    const { streams } = this.#jetStream.manager;
-    return (await streams.info(this.#stream, { subjects_filter: filter })).state.subjects ?? {};
   }
 
   #publishLatest(manifest: SnapshotManifest | null, version: number): Promise<number> {

@@ -21,8 +21,8 @@ export interface ConsumerListener {
 
 export interface ConsumerOptions extends StreamNames {
   readonly from: number;
-  /** Ends the consumer when the server has nothing more to deliver. */
-  readonly endsWhenIdle?: boolean;
+  /** A transfer ends when the server has nothing more, and asks for more only once it has read all. */
+  readonly isTransfer?: boolean;
 }
 
 /** An ephemeral push consumer. The server deletes it soon after the subscription ends. */
@@ -37,6 +37,8 @@ export class StreamConsumer implements LogReader {
   #silentBeats = 0;
   readonly #timer: ReturnType<typeof setInterval>;
   #hasEnded = false;
+  /** The subject of a flow control request that has not been answered. */
+  #flowRequest: string | null = null;
   #waiting: ((record: LogRecord | null) => void) | null = null;
 
   constructor(
@@ -82,6 +84,7 @@ export class StreamConsumer implements LogReader {
     const record = this.#records.shift();
     if (record !== undefined) return Promise.resolve(record);
     if (this.#hasEnded) return Promise.resolve(null);
+    if (this.#flowRequest !== null) this.#allowMore(this.#flowRequest);
     return new Promise((resolve) => this.#waiting = resolve);
   }
 
@@ -109,9 +112,8 @@ export class StreamConsumer implements LogReader {
     const { headers: status, reply } = message;
     if (status !== undefined && status.code !== 0) {
       // Flow control requests need a reply. A heartbeat may name a request that was missed.
-      const stalled = status.get("Nats-Consumer-Stalled");
-      if (stalled !== "") this.#jetStream.connection.publish(stalled);
-      else if (reply) message.respond();
+      const flowRequest = status.get("Nats-Consumer-Stalled") || reply;
+      if (flowRequest) this.#allowMore(flowRequest);
       else if (status.code !== 100) this.#fail(status.description);
       else this.#onIdleHeartbeat(Number(status.get("Nats-Last-Consumer")));
       return;
@@ -133,9 +135,15 @@ export class StreamConsumer implements LogReader {
     }
   }
 
+  #allowMore(flowRequest: string): void {
+    const isBehind = this.#options.isTransfer === true && this.#records.length > 0;
+    this.#flowRequest = isBehind ? flowRequest : null;
+    if (!isBehind) this.#jetStream.connection.publish(flowRequest);
+  }
+
   /** Ends the consumer if the server has delivered messages that did not arrive. */
   #onIdleHeartbeat(delivered: number): void {
     if (delivered > this.#delivered) this.#fail("a message was lost in transit");
-    else if (this.#options.endsWhenIdle === true) this.#end();
+    else if (this.#options.isTransfer === true) this.#end();
   }
 }

@@ -1,4 +1,4 @@
-// A separate NATS connection for each snapshot transfer. On the node's main connection, appends and
+// A separate NATS connection for each transfer of a file. On the node's main connection, appends and
 // heartbeats would queue behind megabytes of chunks, and the mandate could expire.
 import type { NatsConnection } from "@nats-io/transport-node";
 import { Backoff } from "../../runtime/backoff.ts";
@@ -27,7 +27,7 @@ export function createTransferRunner(
 ): TransferRunner {
   return async (transfer, givesWay) => {
     const own = await connectNear(main, options).catch((error) => {
-      options.errors.report("open a connection for a snapshot, which may delay writes", error);
+      options.errors.report("open a connection for a transfer, which may delay writes", error);
       return null;
     });
     if (own !== null) readInSlices(own, main, givesWay);

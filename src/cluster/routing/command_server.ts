@@ -1,6 +1,8 @@
-// Answers the requests that other nodes send to this one: commands, batches and the proxy's tasks.
+// Answers the requests that other nodes send to this one: commands, batches, and those of the proxy and
+// the tables' manager.
 import { freeMessage } from "../../bytes/mapped_bytes.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
+import { answerPeer, isPeerRequest } from "../../commands/tables/peer_requests.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { NODE_DELIVERY_MS } from "../../limits.ts";
 import { NODE_TOPIC, type NodeInboxes } from "../../process/node_inboxes.ts";
@@ -44,6 +46,11 @@ export class CommandServer {
     const command = decodeCommand(request);
     if (isEntryRequest(command.args)) {
       void this.#entries.answer(command.args, command.level)
+        .then((reply) => this.#answer(request, [reply]));
+      return;
+    }
+    if (isPeerRequest(command.args)) {
+      void answerPeer(this.#engine.services, command.args)
         .then((reply) => this.#answer(request, [reply]));
       return;
     }

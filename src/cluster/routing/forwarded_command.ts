@@ -9,6 +9,8 @@ import { userPrefix } from "./forwarded_user.ts";
 
 const encoder = new TextEncoder();
 
+type Client = Pick<CommandContext, "session" | "services">;
+
 export interface ForwardedCommand extends BatchedCommand {
   /** Whether the command may be repeated if it gets no reply. */
   readonly isRead: boolean;
@@ -19,24 +21,40 @@ export interface ForwardedCommand extends BatchedCommand {
 
 /** Returns the loaded command, whose reply the owner shapes as it would for its own client. */
 export function forwardedCommand(c: CommandContext, command: Command): ForwardedCommand {
-  const { session } = c;
   const args = argumentsOf(c);
   // The other node may not have the script.
   const text = command.name.startsWith("evalsha")
     ? c.store.scripts.find(c.argText(1).toLowerCase())
     : null;
   if (text !== null) args.splice(0, 2, encoder.encode(command.name.replace("sha", "")), text);
-  // A script's commands are checked on the other node, so it needs the user's permissions.
-  if (command.needsLua && session.permissions !== null) {
-    args.unshift(...userPrefix(c.services.users, session.user));
-  }
   return {
-    args,
-    isResp2: session.protocolVersion === 2 && !session.speaksJson,
-    isGlide: session.isGlide,
+    ...onBehalf(c, args, takesUser(command)),
     isRead: command.has("readonly"),
     isScript: command.needsLua,
     writtenSlots: command.mayWrite ? slotsOfKeys(c, command) : undefined,
+  };
+}
+
+/** Like `forwardedCommand()`, for a read that has begun, and may access keys that it does not name. */
+export function readOnBehalf(client: Client, args: readonly Uint8Array[]): ForwardedCommand {
+  return { ...onBehalf(client, args, true), isRead: true };
+}
+
+/** Whether the other node gets the user's permissions, to check the keys that the command does not name. */
+export function takesUser(command: Command): boolean {
+  return command.needsLua || command.has("always_forward");
+}
+
+function onBehalf(
+  { session, services }: Client,
+  args: readonly Uint8Array[],
+  hasUser: boolean,
+): BatchedCommand {
+  const isRestricted = hasUser && session.permissions !== null;
+  return {
+    args: isRestricted ? [...userPrefix(services.users, session.user), ...args] : args,
+    isResp2: session.protocolVersion === 2 && !session.speaksJson,
+    isGlide: session.isGlide,
   };
 }
 

@@ -1,5 +1,5 @@
-// The permissions that accompany a restricted user's script to another node, which checks the
-// script's commands against them. That node may have other users, so a name would not be enough.
+// The permissions that accompany a restricted user's script or read of a table to another node, which
+// checks its keys against them. That node may have other users, so a name would not be enough.
 //
 //   AS-USER | a JSON array of the user's name and selectors | the command's arguments
 //

@@ -1,13 +1,21 @@
 // Connects a worker to the other nodes. Loaded only in a cluster.
 import { splitLengthPrefixed } from "../../bytes/length_prefixed.ts";
 import { renewSessions } from "../../commands/connection/user_answers.ts";
+import { askManager } from "../../commands/tables/manager_requests.ts";
 import type { Config } from "../../config/config.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { NODE_DELIVERY_MS } from "../../limits.ts";
 import type { Messages } from "../../pubsub/messages.ts";
 import type { SharedClusterState } from "../../process/shared_cluster_state.ts";
-import { NODE_TOPIC, NodeInboxes } from "../../process/node_inboxes.ts";
+import {
+  NODE_TOPIC,
+  NodeInboxes,
+  type TableMove,
+  type TableMoveAnswer,
+} from "../../process/node_inboxes.ts";
 import type { Sessions } from "../../session.ts";
 import type { AnswerGate } from "../../server/command_runner.ts";
+import { decodeJson, encodeJson } from "../bigint_json.ts";
 import { CommandServer } from "./command_server.ts";
 import { Forwarder } from "./forwarder.ts";
 import { MessageRelay } from "./message_relay.ts";
@@ -99,8 +107,18 @@ export class NodeLink {
         for (const session of engine.services.sessions.values()) session.kill();
       }
     });
+    this.#inboxes.reader.listen(NODE_TOPIC.tableMove, (bytes, start, end) => {
+      void this.#offerTables(engine, decodeJson(bytes.slice(start, end)));
+    });
     void this.#inboxes.reader.run();
     void this.#followCluster(engine);
+  }
+
+  async #offerTables({ services }: Engine, { number, slots, group }: TableMove): Promise<void> {
+    const inboxes = this.#inboxes;
+    const isReady = await askManager(services, "offerSlots", slots, group).catch(() => false);
+    const answer: TableMoveAnswer = { number, isReady };
+    await inboxes.send(inboxes.cluster, NODE_TOPIC.tableMove, encodeJson(answer), NODE_DELIVERY_MS);
   }
 
   /** Resolves once the commands of other nodes have their replies. */

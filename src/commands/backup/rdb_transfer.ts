@@ -79,7 +79,7 @@ export class RdbTransfer {
     // the expiry times of keys that expire later.
     this.#context.nowMs = runners.clock.nowMs();
     while (!this.#session.isClosing) {
-      if (!this.#holdsFiles && services.cluster === null && store.shards.some(manifestsAdded)) {
+      if (!this.#holdsFiles && store.shards.some(manifestsAdded)) {
         await askManager(services, "hold");
         this.#holdsFiles = true;
       }

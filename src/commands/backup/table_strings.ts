@@ -1,10 +1,10 @@
-// Writes the tables that have files to an RDB file as strings, which is the form that Redis and a
-// cluster can hold. The manifests and the erased IDs are those of the backup's point in time.
+// Writes the tables that have files to an RDB file as strings, which is the form that Redis
+// can hold. The manifests and the erased IDs are those of the backup's point in time.
 import { latin1 } from "../../bytes/latin1.ts";
 import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { counted } from "../../config/counted.ts";
 import type { RdbFileWriter } from "../../rdb/file_writer.ts";
-import type { WaitingWork } from "../../runtime/pacing.ts";
+import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { ErasedKeys } from "../../tables/erased_keys.ts";
 import { fileNameOf } from "../../tables/file_format.ts";
 import { readDescription, readIndex } from "../../tables/file_reading.ts";
@@ -29,7 +29,9 @@ import {
   schemaKey,
 } from "../../tables/table_keys.ts";
 import type { Services } from "../services.ts";
+import { askManager } from "../tables/manager_requests.ts";
 import { tableLogLine } from "../tables/table_log.ts";
+import { isUnsettled } from "../tables/table_settling.ts";
 import type { KeySpool, ServerState } from "./key_spool.ts";
 
 /** It stands for a damaged page, whose reads then fail in the restored table too. */
@@ -64,7 +66,6 @@ export class TableStrings {
 
   /** Keeps what describes the tables with files, and returns whether a key is written as it is. */
   #sortOut(database: number, key: Uint8Array, read: () => Uint8Array | null): boolean {
-    if (this.services.cluster !== null) return true;
     const text = latin1(key);
     if (isErasedKey(text)) {
       const log = read();
@@ -93,6 +94,10 @@ export class TableStrings {
     for (const table of this.#tables.values()) {
       const { database, name, manifest } = table;
       if (manifest.versions.length === 0) continue;
+      // A cluster's node may still be downloading a file.
+      if (isUnsettled(this.services, name, manifest)) {
+        yield* resultOf(askManager(this.services, "settle", database, name));
+      }
       const versions: Version[] = [];
       for (const version of manifest.versions) {
         try {

@@ -5,14 +5,15 @@ import { type CommandRow, defineCommands, OWN_SINCE } from "../define_command.ts
 import { CLUSTER_DISABLED } from "../../protocol/error_replies.ts";
 import { inCluster, outsideTransaction } from "./client_view.ts";
 import { clusterFailover } from "./failover_commands.ts";
+import { backup } from "./group_backup.ts";
 import {
-  backup,
   cancelGive,
   give,
   recover,
   retire,
   setFormat,
   slotStates,
+  tables,
 } from "./operator_commands.ts";
 import { countKeysInSlot, getKeysInSlot } from "./slot_keys.ts";
 import { strayKeys } from "./stray_keys.ts";
@@ -68,11 +69,12 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
   }),
   subcommand({
     name: "cluster|backup",
-    syntax: "[id]",
+    syntax: "[id] [range(file offset:integer)]",
     flags: ["admin", "noscript", "stale", "slow"],
     since: OWN_SINCE,
     complexity: "O(N)",
-    summary: "Start a backup of this primary and return its ID, or return the next piece of one",
+    summary:
+      "Start a backup of this primary and return its ID, or return a piece of its keys or files",
     run: outsideTransaction(backup),
   }),
   unsupported({
@@ -324,6 +326,14 @@ const CLUSTER_SUBCOMMANDS: readonly CommandRow[] = [
     complexity: "O(1)",
     summary: "Count, read or delete this node's keys in slots that its shard group does not own",
     run: inCluster(strayKeys),
+  }),
+  subcommand({
+    name: "cluster|tables",
+    flags: ["admin", "noscript", "stale", "slow"],
+    since: OWN_SINCE,
+    complexity: "O(N)",
+    summary: "Return the name, database, version count and bytes of each table of this group",
+    run: outsideTransaction(tables),
   }),
 ];
 

@@ -1,12 +1,14 @@
-// The CLUSTER subcommands that `mayfly cluster` uses. The cluster thread executes them.
+// The CLUSTER subcommands that `mayfly cluster` uses. The cluster thread executes most of them.
 import { type SlotRange, SLOTS } from "../../bytes/slots.ts";
 import { GROUPS_MAX } from "../../limits.ts";
 import type { ClusterRequest, ClusterResponse, SlotState } from "../../process/cluster_requests.ts";
 import { LATEST_FORMAT_LEVEL, PREVIOUS_FORMAT_LEVEL } from "../../process/format_levels.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
+import { manifestsAdded } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
+import { askManager } from "../tables/manager_requests.ts";
 
 /** A request may wait for the replication log, or for another group's primary. */
 const REQUEST_MS_MAX = 30_000;
@@ -17,8 +19,9 @@ const INVALID_LEVEL =
 export function askClusterThread(
   { bus }: CommandContext["services"],
   request: ClusterRequest,
+  timeoutMs: number = REQUEST_MS_MAX,
 ): Promise<ClusterResponse> {
-  return bus.ask<ClusterResponse>("cluster-request", request, REQUEST_MS_MAX)
+  return bus.ask<ClusterResponse>("cluster-request", request, timeoutMs)
     .then(([response]) => response, ({ message }: Error) => ({ error: message }));
 }
 
@@ -89,17 +92,13 @@ export function slotStates(c: CommandContext): void {
   });
 }
 
-/** CLUSTER BACKUP [id] */
-export function backup(c: CommandContext): void {
-  if (c.argCount > 3) return c.reply.error(SYNTAX);
-  // A backup has all keys, and the password hashes of users.
-  if (c.session.permissions !== null) {
-    return c.reply.error("NOPERM a backup needs a user with access to all keys and commands");
-  }
-  if (c.argCount === 2) {
-    return request(c, { type: "backup-start" }, (reply, id) => reply.bulkText(id as string));
-  }
-  request(c, { type: "backup-read", id: c.argText(2) }, (reply, value) => {
-    writeValue(reply, value as Uint8Array | null);
-  });
+/** CLUSTER TABLES */
+export function tables(c: CommandContext): void {
+  if (!c.store.shards.some(manifestsAdded)) return c.reply.array(0);
+  c.park(
+    askManager(c.services, "list").then(
+      (found): Finish => (reply) => writeValue(reply, found),
+      ({ message }: Error): Finish => (reply) => reply.error(`ERR ${message}`),
+    ),
+  );
 }

@@ -6,29 +6,23 @@ import { SLICE_MS } from "./turns.ts";
 
 /**
  * Creates a bulk deletion that yields to other clients. It stops if the WAL fails or the node stops
- * being the primary, and `writeFailure()` then returns the reason. `beforeStep` runs between finding
- * some keys and deleting them.
+ * being the primary, and `writeFailure()` then returns the reason.
  */
 export function createBulkDelete(
   c: CommandContext,
-  sliceMs: number = SLICE_MS,
-  beforeStep?: () => void,
 ): BulkDelete {
   const { store, services, runners } = c, { clock } = runners;
   return new BulkDelete({
     store,
     effects: c.effects as EffectLog | null,
     clock,
-    sliceMs,
+    sliceMs: SLICE_MS,
     async yieldToEventLoop() {
       await services.yieldToClients();
       await runners.whenWritable();
       services.reportAlive();
     },
-    mayContinue() {
-      beforeStep?.();
-      return writeFailure(c) === null;
-    },
+    mayContinue: () => writeFailure(c) === null,
   });
 }
 

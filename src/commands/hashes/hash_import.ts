@@ -6,7 +6,6 @@ import { TYPE_HASH } from "../../store/store.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { CHANGE, defineCommands, keyAt } from "../define_command.ts";
 import { columnOf } from "../rows/column.ts";
-import { writeRemoteRows } from "../rows/remote_rows.ts";
 import type { KeyOwners } from "../services.ts";
 import { type Fieldset, Fieldsets } from "./fieldsets.ts";
 
@@ -70,7 +69,7 @@ async function forwardSet(c: CommandContext, owners: KeyOwners): Promise<Finish>
     args.push(text.subarray(starts[i], ends[i]), ...words("BYTES"));
     args.push(columnOf(c.argBytes(FIRST_VALUE + i)));
   }
-  const error = await writeRemoteRows(owners, [slotOf(key)], () => args);
+  const error = await owners.write([slotOf(key)], () => args);
   return (reply) => error === null ? reply.ok() : reply.error(error);
 }
 

@@ -13,7 +13,6 @@ import { CHANGE_ALL, countedKeys, defineCommands, OWN_SINCE } from "../define_co
 import type { KeyOwners } from "../services.ts";
 import { ColumnCall } from "./column_call.ts";
 import { ColumnParts } from "./column_parts.ts";
-import { writeRemoteRows } from "./remote_rows.ts";
 import { FIRST_KEY } from "./row_call.ts";
 
 /** With this limit on its `logBytes()`, a group takes a few milliseconds even if it is not packed. */
@@ -114,8 +113,7 @@ function forward(c: CommandContext, owners: KeyOwners): Promise<Finish> {
   const call = ColumnCall.parse(c);
   if (typeof call === "string") return Promise.resolve((reply) => reply.error(call));
   const write: GroupWriter = (parts, rows) =>
-    resultOf(writeRemoteRows(
-      owners,
+    resultOf(owners.write(
       rows.map((row) => parts.slotAt(row)),
       (keys) => parts.argumentsFor(keys.map((key) => rows[key]).sort((a, b) => a - b)),
     ));

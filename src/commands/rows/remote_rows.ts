@@ -1,10 +1,8 @@
-// Reads the rows of HMATRIX, HROWS or VECGET from the shard groups that own their keys, and writes
-// those of HSETROWS there.
+// Reads the rows of HMATRIX, HROWS or VECGET from the shard groups that own their keys.
 //
 // The keys are sent in rounds, because every node and NATS hold copies of a forwarded reply, which
 // no reservation covers.
 import { freeMessage } from "../../bytes/mapped_bytes.ts";
-import { UNKNOWN_COMMAND } from "../../protocol/error_replies.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import type { KeyOwners } from "../services.ts";
 import type { RowOutput, RowPart } from "./row_output.ts";
@@ -50,16 +48,4 @@ export function* readRemoteRows(
     from += length;
   }
   return null;
-}
-
-/** Sends each owner its part of HSETROWS. Resolves to null, or to an error. */
-export async function writeRemoteRows(
-  owners: KeyOwners,
-  slots: readonly number[],
-  argumentsFor: (keys: readonly number[]) => Uint8Array[],
-): Promise<string | null> {
-  const error = await owners.write(slots, argumentsFor);
-  return error?.startsWith(UNKNOWN_COMMAND)
-    ? "ERR a key's shard group runs a version without HSETROWS and HIMPORT: finish the upgrade first"
-    : error;
 }

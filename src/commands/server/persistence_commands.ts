@@ -43,7 +43,7 @@ function save(c: CommandContext): void {
 /** COMPACT. Like SAVE, after the files of tables have lost their erased rows. */
 function compact(c: CommandContext): void {
   const { services, store } = c;
-  if (services.ring === null || !store.shards.some(manifestsAdded)) return save(c);
+  if (!isPersistenceOn(c) || !store.shards.some(manifestsAdded)) return save(c);
   const rewritten = askManager(services, "rewrite").then(() => null, (error) => error.message);
   c.park(rewritten.then(async (error) => replyOf(await requestSnapshot({ services }) ?? error)));
 }

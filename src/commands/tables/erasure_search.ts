@@ -1,4 +1,4 @@
-// The first step of TABLE.ERASE for a table of files: it finds the rows of the IDs in each version.
+// The first step of TABLE.ERASE: it finds the rows of the IDs in each version.
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { ErasedRow } from "../../tables/erasure_log.ts";
 import type { Manifest, Version } from "../../tables/manifest.ts";

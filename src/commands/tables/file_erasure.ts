@@ -1,9 +1,10 @@
-// TABLE.ERASE for a table of files. It adds the rows to the erasure log, which hides them from all reads
+// TABLE.ERASE, which adds the rows to the erasure log, which hides them from all reads
 // until their files are rewritten.
 //
 // The rows are looked up without a lock, a group of IDs at a time. Each group then runs as a command of
 // its own, and starts again if a version has changed meanwhile. A transaction does both at once.
 import { counted } from "../../config/counted.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import { resultOf, runNow, type WaitingWork } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -17,6 +18,7 @@ import { ErasureSearch, type Findings } from "./erasure_search.ts";
 import { hideRows, type Outcome } from "./row_hiding.ts";
 import { type Change, replyAfter } from "./table_changes.ts";
 import { tableLogLine } from "./table_log.ts";
+import { areSettled } from "./table_settling.ts";
 import { nameAt, TableStore } from "./table_store.ts";
 
 /** A group that finds the log full waits this long for a rewrite. */
@@ -32,9 +34,14 @@ const groupBatch = new RequestBatch();
 /** The group that `groupBatch` stands for. */
 let runningGroup: Group | null = null;
 
-export const ERASE_FROM_FILES: Required<Change> = {
+/** TABLE.ERASE name IDS id [id ...] */
+export const ERASE: Change = {
   prepare(c: CommandContext): boolean {
-    if (c.isInTransaction || c.batch === groupBatch) return true;
+    if (c.batch === groupBatch) return true;
+    const name = nameAt(c, 1);
+    if (!c.argIs(2, "IDS")) throw TableError.of(SYNTAX);
+    if (!areSettled(c, [name])) return false;
+    if (c.isInTransaction) return true;
     replyAfter(c, new Erasure(c, true).inGroups());
     return false;
   },

@@ -9,9 +9,10 @@ import {
   type Manifest,
   MANIFEST_BYTES_MAX,
   parseManifest,
+  totalBytesOf,
   type Version,
 } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { LOST_FILE, TableError } from "../../tables/table_error.ts";
 import { olderThanRollback, without } from "../../tables/version_states.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
@@ -22,12 +23,12 @@ import { askManager } from "./manager_requests.ts";
 import {
   type Change,
   checkInTimeSlices,
-  freeAndReply,
   logChange,
   noteChange,
   orErrorReply,
   removeErasedIds,
   resultInTimeSlices,
+  updateAndReply,
   writeManifest,
 } from "./table_changes.ts";
 import { checkedFooter } from "./version_check.ts";
@@ -37,25 +38,24 @@ const READ_BYTES_MAX = 2 ** 20;
 /** A version that a load has written. */
 export type NewVersion = Pick<Version, "id" | "pageCount" | "bytes" | "rowCount">;
 
-/** Syncs a load's file and checks its footer. A version that will be served is also read in. */
-export function* completeFile(
+/** Syncs a load's files, checks their footers, and prepares the group's nodes to serve them. */
+export function* completeFiles(
   services: Services,
   name: string,
-  version: NewVersion,
-  willBeServed: boolean,
+  versions: readonly NewVersion[],
+  served: NewVersion | undefined,
 ): WaitingWork {
-  const fileName = fileNameOf(name, version.id);
-  yield* resultOf(askManager(services, "finish", fileName));
-  yield* checkedFooter(services.tableFolder, name, version, true);
-  if (willBeServed) yield* resultOf(askManager(services, "readIn", fileName));
-}
-
-function totalBytesOf(versions: readonly Version[]): number {
-  return versions.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-function droppableIn(manifest: Manifest): Version[] {
-  return hasFiles(manifest) ? olderThanRollback(manifest) : [];
+  for (const version of versions) {
+    yield* resultOf(askManager(services, "finish", fileNameOf(name, version.id)));
+    yield* checkedFooter(services.tableFolder, name, version, true);
+  }
+  const files = versions.map(({ id, bytes }) => ({
+    name,
+    id,
+    bytes,
+    willBeServed: id === served?.id,
+  }));
+  yield* resultOf(askManager(services, "publish", files, true));
 }
 
 /** Returns whether another load of this size would fit later, or null if old versions are in the way. */
@@ -69,7 +69,7 @@ function* createFiles(
     fileName: fileNameOf(name, fileIdOf(id, i)),
     bytes,
   }));
-  const droppableBytes = totalBytesOf(droppableIn(manifest));
+  const droppableBytes = totalBytesOf(olderThanRollback(manifest));
   const spareBytes = yield* resultOf(askManager(services, "create", orders, droppableBytes));
   // The served version will be the rollback, and the next load may drop all others.
   const freeableBytes = totalBytesOf(manifest.versions.filter(({ state }) => state !== "served"));
@@ -100,8 +100,9 @@ function* writeRange(
   try {
     yield* resultOf(written);
   } catch (error) {
+    const isLost = yield* resultOf(askManager(services, "isLost", fileName));
     yield* resultOf(askManager(services, "discard", fileName));
-    throw error;
+    throw isLost ? new TableError(TableError.from(error).message, LOST_FILE) : error;
   }
   return (reply) => reply.ok();
 }
@@ -140,7 +141,6 @@ export const FILE_STEPS = {
   create: {
     prepare(c: CommandContext): boolean {
       const { services } = c;
-      if (services.cluster !== null) throw new TableError("a cluster keeps no tables in files");
       const step = stepOf(c);
       const work = createFiles(services, step, claimedManifest(step), lengthsOf(c));
       const fitsAgain = resultInTimeSlices(c, work)?.value;
@@ -152,12 +152,12 @@ export const FILE_STEPS = {
       const step = stepOf(c);
       const { name } = step;
       const before = claimedManifest(step);
-      const [oldest] = droppableIn(before);
+      const [oldest] = olderThanRollback(before);
       if (oldest === undefined) throw new TableError("the table was rolled back: load it again");
       if (!writeManifest(c, name, without(before, [oldest]))) return;
       noteChange(c, NAME_AT);
       logChange(c, name, `dropped version ${oldest.number} to make room`);
-      freeAndReply(c, name, before, (reply) => writeValue(reply, ["dropped", oldest.number]));
+      updateAndReply(c, (reply) => writeValue(reply, ["dropped", oldest.number]));
     },
   },
 
@@ -187,12 +187,8 @@ export const FILE_STEPS = {
       const step = stepOf(c);
       const { versions } = restoredManifest(c, step);
       claimedManifest(step);
-      function* check(): WaitingWork {
-        for (const version of versions) {
-          yield* completeFile(services, step.name, version, version.state === "served");
-        }
-      }
-      return checkInTimeSlices(c, check());
+      const served = versions.find(({ state }) => state === "served");
+      return checkInTimeSlices(c, completeFiles(services, step.name, versions, served));
     },
 
     run(c: CommandContext): void {
@@ -208,7 +204,7 @@ export const FILE_STEPS = {
       removeErasedIds(c, name);
       noteChange(c, NAME_AT);
       logChange(c, name, `restored ${counted(versions.length, "version")}`);
-      freeAndReply(c, name, before, (reply) => reply.ok());
+      updateAndReply(c, (reply) => reply.ok());
     },
   },
 } satisfies Record<string, Change>;

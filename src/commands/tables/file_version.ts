@@ -21,7 +21,7 @@ import type { CopyPlan } from "./copy_plan.ts";
 import { gatherFixed, MALFORMED_PAGE, pageOwners, pageStarts, pageWords } from "./fixed_pages.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { KeyWords } from "./key_words.ts";
-import { askManager } from "./manager_requests.ts";
+import { askManagerOnce } from "./manager_requests.ts";
 import { isResident } from "./resident_versions.ts";
 import { type ReadableVersion, type RowReading, rowReadingOf } from "./row_reading.ts";
 import { reportBadPage } from "./scrub_results.ts";
@@ -34,13 +34,8 @@ export const NOT_RESIDENT = -1;
 /** A step reads no further page once it has this much. */
 const READ_BYTES_MAX = 2 ** 20;
 
-/** One worker's open versions. */
-interface OpenFiles {
-  /** By ID, whose hash the manifest's string has already. */
-  readonly versions: BoundedMap<string, FileVersion>;
-  /** The pending requests for a shared index, by the file's name. */
-  readonly requests: Map<string, Promise<void>>;
-}
+/** One worker's open versions by their IDs, whose hashes the manifest's strings have already. */
+type OpenFiles = BoundedMap<string, FileVersion>;
 
 const filesByWorker = new WeakMap<Services, OpenFiles>();
 
@@ -171,7 +166,7 @@ export function openedFileVersion(
   name: string,
   { id }: Version,
 ): FileVersion | undefined {
-  const open = filesOf(services).versions.get(id);
+  const open = filesOf(services).get(id);
   return open?.name === name ? open : undefined;
 }
 
@@ -190,23 +185,15 @@ export function* openFileVersion(
   const footer = yield* readDescription(file);
   const isShared = indexBytesOf(footer) >= SHARED_INDEX_BYTES_MIN;
   if (isShared && versionMemory.indexOf(fileName) === undefined) {
-    const request = requestIndex(services, fileName);
+    // If the first worker cannot read the index, this one's own attempt finds the reason.
+    const request = askManagerOnce(services, "shareIndex", fileName).catch(() => {});
     if (mayWait) yield* resultOf(request);
   }
   const index = versionMemory.indexOf(fileName) ?? (yield* readIndex(file, footer));
   const open = openedFileVersion(services, name, version) ??
     new FileVersion(services, name, fileName, footer, versionMemory.indexOf(fileName) ?? index);
-  filesOf(services).versions.set(version.id, open);
+  filesOf(services).set(version.id, open);
   return open;
-}
-
-/** If the first worker cannot read the index, the caller's own attempt finds the reason. */
-function requestIndex(services: Services, fileName: string): Promise<void> {
-  const { requests } = filesOf(services);
-  return requests.getOrInsertComputed(fileName, async () => {
-    await askManager(services, "shareIndex", fileName).catch(() => {});
-    requests.delete(fileName);
-  });
 }
 
 function filesOf(services: Services): OpenFiles {
@@ -214,8 +201,8 @@ function filesOf(services: Services): OpenFiles {
 }
 
 function followFiles(services: Services): OpenFiles {
-  const files: OpenFiles = { versions: new BoundedMap(KNOWN_TABLES_MAX), requests: new Map() };
-  const forget = (fileName: string): void => files.versions.delete(parseFileName(fileName)!.id);
+  const files: OpenFiles = new BoundedMap(KNOWN_TABLES_MAX);
+  const forget = (fileName: string): void => files.delete(parseFileName(fileName)!.id);
   services.tableFolder.onDeleted(forget);
   services.versionMemory.onIndexChange(forget);
   filesByWorker.set(services, files);

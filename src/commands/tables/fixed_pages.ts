@@ -120,7 +120,7 @@ function touchBins(memories: Memories, count: number, step: number): void {
 }
 
 /** Returns the smaller of two offsets, without a branch that the processor could not predict. */
-export function least(a: number, b: number): number {
+function least(a: number, b: number): number {
   return b + (a - b & a - b >> 31) | 0;
 }
 

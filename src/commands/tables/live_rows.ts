@@ -19,9 +19,8 @@ import { GATHERED_ROWS as rows } from "./gathered_rows.ts";
 import { type KeyWords, STEP_BYTES } from "./key_words.ts";
 import { NUMBER, setFloat, setNull, setStored, setValue } from "./live_cells.ts";
 import type { LiveCell, LiveSelection } from "./selection.ts";
+import { argumentsOf, askOwners } from "./owner_requests.ts";
 import type { TableCall } from "./table_call.ts";
-import type { TableGroups } from "./table_groups.ts";
-import { argumentsOf } from "./table_part.ts";
 
 const DOLLAR = 36;
 const COLON = 58;
@@ -80,12 +79,12 @@ export class LiveRows implements RowSink {
   }
 
   /** Asks the hashes' owners. The indexes of a part are rows. */
-  async fetch(groups: TableGroups): Promise<RowPart[]> {
+  async fetch(): Promise<RowPart[]> {
     const { starts, ends } = this.#keys;
     const { names } = this.#live;
     const wanted = [...ends.keys()].filter((row) => this.#isAmbiguous[row] === 0);
     const slots = wanted.map((row) => slotOf(this.#text, starts[row], ends[row]));
-    const parts = await groups.ask(slots, (indexes) => [
+    const parts = await askOwners(this.#call, slots, (indexes) => [
       ...argumentsOf("HROWS", `${indexes.length}`),
       ...indexes.map((index) => this.#keyAt(wanted[index])),
       ...argumentsOf("FIELDS", `${names.length}`),

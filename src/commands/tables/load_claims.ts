@@ -1,7 +1,7 @@
 // The arguments that all steps of TABLE.LOAD share, and the claim with which a load holds its table.
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import { type Claim, CLAIM_MS, isLoading, type Manifest } from "../../tables/manifest.ts";
+import { type Claim, CLAIM_MS, hasFiles, isLoading, type Manifest } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { VERSION_ID } from "../../tables/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
@@ -39,7 +39,7 @@ export function countAt(
 /** Returns the manifest of a table that the step's load has claimed. */
 export function claimedManifest({ tables, name, id }: Step): Manifest {
   const manifest = tables.manifestOf(name);
-  if (manifest?.claim?.id !== id) {
+  if (manifest?.claim?.id !== id || !hasFiles(manifest)) {
     throw new TableError(`the table '${name}' was dropped, or another load has taken it over`);
   }
   // The collector deletes the files of a lapsed claim.

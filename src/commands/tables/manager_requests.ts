@@ -1,4 +1,5 @@
 // What any worker may ask of the first one, which manages the files of tables.
+import type { SlotRange } from "../../bytes/slots.ts";
 import { TableError } from "../../tables/table_error.ts";
 import type { Services } from "../services.ts";
 
@@ -10,7 +11,32 @@ export interface FileOrder {
   readonly bytes: number;
 }
 
-export interface ManagerCalls {
+/** The file of a version that a manifest names, or is about to name. */
+export interface VersionFile {
+  readonly name: string;
+  readonly id: string;
+  readonly bytes: number;
+  /** Whether it is made resident in advance, if that fits. */
+  readonly willBeServed: boolean;
+}
+
+/** What a node has made of the files that it was offered. */
+export interface OfferState {
+  /** Whether it has them all, or has given up. */
+  readonly isSettled: boolean;
+  /** Why it lacks one. */
+  readonly problem: string | null;
+}
+
+/** What another node of a cluster may ask. */
+export interface PeerCalls {
+  /** Like `create()`, but it creates nothing. */
+  checkSpace(bytes: number, droppableBytes: number): Promise<number>;
+  /** Starts to download files from the storage of `group`. They stay for some seconds after each call. */
+  takeOffer(files: readonly VersionFile[], group: number): Promise<OfferState>;
+}
+
+export interface ManagerCalls extends PeerCalls {
   /**
    * Reserves the disk's space for new files, creates them, and returns the space that is left. If they
    * fit only without `droppableBytes`, the result is negative, and nothing is created.
@@ -18,10 +44,23 @@ export interface ManagerCalls {
   create(orders: readonly FileOrder[], droppableBytes: number): Promise<number>;
   /** Syncs a new file, and gives it its name. It may be repeated. */
   finish(fileName: string): Promise<void>;
+  /** Whether another primary of a cluster has taken some or all writes of a load's file. */
+  isLost(fileName: string): Promise<boolean>;
   /** Deletes a file that is not finished. */
   discard(fileName: string): Promise<void>;
-  /** Makes a version resident before it is served, if that fits. */
-  readIn(fileName: string): Promise<void>;
+  /** Prepares files for a switch, on all live nodes of the group. New ones first go to JetStream. */
+  publish(files: readonly VersionFile[], areNew: boolean): Promise<void>;
+  /** Offers the files of these slots to another group. Resolves to true if that has them all. */
+  offerSlots(slots: readonly SlotRange[], group: number): Promise<boolean>;
+  /**
+   * Resolves once a table is no longer being converted, and none of its files is being downloaded.
+   * Rejects if its conversion has failed. `database` is its number as clients see it.
+   */
+  settle(database: number, name: string): Promise<void>;
+  /** Returns the name, the database, the number of versions and their bytes for each table. */
+  list(): Promise<[string, number, number, number][]>;
+  /** Deletes the strings of a table that has been dropped. */
+  sweep(database: number, name: string): Promise<void>;
   /** Resolves once all workers have a file's long index. */
   shareIndex(fileName: string): Promise<void>;
   /** Reads the manifests again, and deletes the files that they no longer name. */
@@ -31,6 +70,8 @@ export interface ManagerCalls {
   /** Keeps all finished files until `release()`, so that a backup can read those of its point in time. */
   hold(): Promise<void>;
   release(): Promise<void>;
+  /** Like `hold()`, for some seconds. */
+  holdBriefly(): Promise<void>;
 }
 
 export interface ManagerRequest {
@@ -38,7 +79,28 @@ export interface ManagerRequest {
   readonly args: readonly unknown[];
 }
 
-export type ManagerAnswer = { readonly result: unknown } | { readonly error: string };
+export type ManagerAnswer = { readonly result: unknown } | {
+  readonly error: string;
+  readonly code?: string;
+};
+
+const NO_ANSWER: ManagerAnswer = { error: "the first worker did not answer" };
+/** Each worker's pending requests, by their JSON. */
+const sharedRequests = new WeakMap<Services, Map<string, Promise<void>>>();
+
+/** Like `askManager()`, for what many clients may need at once. They share a pending request. */
+export function askManagerOnce<Call extends "shareIndex" | "settle">(
+  services: Services,
+  call: Call,
+  ...args: Parameters<ManagerCalls[Call]>
+): Promise<void> {
+  const requests = sharedRequests.getOrInsertComputed(services, () => new Map());
+  const key = JSON.stringify([call, args]);
+  return requests.getOrInsertComputed(
+    key,
+    () => askManager(services, call, ...args).finally(() => requests.delete(key)),
+  );
+}
 
 /** Rejects with a `TableError`. */
 export async function askManager<Call extends keyof ManagerCalls>(
@@ -46,9 +108,9 @@ export async function askManager<Call extends keyof ManagerCalls>(
   call: Call,
   ...args: Parameters<ManagerCalls[Call]>
 ): Promise<Awaited<ReturnType<ManagerCalls[Call]>>> {
-  const [answer = { error: "the first worker did not answer" }] = await bus
+  const [answer = NO_ANSWER] = await bus
     .ask<ManagerAnswer>("table-manager", { call, args }, TIMEOUT_MS)
-    .catch(({ message }: Error) => [{ error: message }]);
-  if ("error" in answer) throw new TableError(answer.error);
+    .catch(({ message }: Error): ManagerAnswer[] => [{ error: message }]);
+  if ("error" in answer) throw new TableError(answer.error, answer.code);
   return answer.result as Awaited<ReturnType<ManagerCalls[Call]>>;
 }

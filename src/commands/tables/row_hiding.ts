@@ -1,4 +1,4 @@
-// The second step of TABLE.ERASE for a table of files: with the shards locked, it adds the rows that
+// The second step of TABLE.ERASE: with the shards locked, it adds the rows that
 // were found to the erasure log, and counts them in the manifest.
 import { latin1 } from "../../bytes/latin1.ts";
 import { fillPieces, joinBytes } from "../../bytes/piecewise_bytes.ts";

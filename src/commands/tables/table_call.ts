@@ -8,10 +8,10 @@ import type { CommandContext } from "../context/context.ts";
 import type { ReplyOwner } from "../context/reserved_reply.ts";
 import { ArgumentCopy } from "../rows/argument_copy.ts";
 import type { IdArguments } from "./id_reader.ts";
+import type { ReadCall } from "./read_attempts.ts";
 import type { RowReading } from "./row_reading.ts";
 import { Selection } from "./selection.ts";
-import { TableAccess } from "./table_access.ts";
-import { nameAt } from "./table_store.ts";
+import { nameAt, TableStore } from "./table_store.ts";
 
 const FORMATS = ["ARROW", "FP32", "FP64", "WITHVERSION"] as const;
 /** The longest text of a selection's names. */
@@ -23,9 +23,8 @@ export interface TableCall
   extends
     ReplyOwner,
     IdArguments,
-    Pick<CommandContext, "store" | "services" | "nowMs" | "readClock" | "isInScript"> {
-  readonly access: TableAccess;
-  readonly name: string;
+    Pick<CommandContext, "store" | "services" | "nowMs" | "readClock" | "isInScript">,
+    Pick<ReadCall, "tables" | "name"> {
   /** 0 for the served version. */
   readonly number: number;
   /** The arguments with the names of COLUMNS, which are none without that option. */
@@ -73,7 +72,7 @@ export function parseCall(c: CommandContext): TableCall {
     isInScript: c.isInScript,
     nowMs,
     readClock: c.readClock,
-    access: new TableAccess(c),
+    tables: TableStore.of(c),
     name,
     number,
     firstName,

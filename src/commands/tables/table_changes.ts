@@ -1,11 +1,12 @@
 // What all changes of a table share: a check in time slices, one write of its manifest with every shard
 // locked, and then the freeing of what that no longer names.
+import { tableFolderOf } from "../../config/table_folder.ts";
 import { TURN_MS_MAX } from "../../limits.ts";
 import { DISCONNECTED } from "../../protocol/error_replies.ts";
 import { RequestBatch } from "../../protocol/request_batch.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { Session } from "../../session.ts";
-import { hasFiles, type Manifest, manifestBytes } from "../../tables/manifest.ts";
+import { type Manifest, manifestBytes } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { erasedKey, manifestKey } from "../../tables/table_keys.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
@@ -13,7 +14,6 @@ import { loadArguments } from "../context/loaded_arguments.ts";
 import { continueInTimeSlices, prepareInTimeSlices, SLICE_MS } from "../context/turns.ts";
 import { askManager } from "./manager_requests.ts";
 import { tableLogLine } from "./table_log.ts";
-import { sweepAndReply } from "./table_sweep.ts";
 
 /** Both methods may throw a `TableError`. */
 export interface Change {
@@ -23,7 +23,7 @@ export interface Change {
 }
 
 /** The WAL's space for a manifest of two versions, and for the keys that change with it. */
-export const MANIFEST_LOG_BYTES = 2048;
+const MANIFEST_LOG_BYTES = 2048;
 const VERSION_LOG_BYTES = 512;
 const DEFAULT_KEEP = 3;
 const DEFAULT_KEEP_WITHOUT_PERSISTENCE = 2;
@@ -130,7 +130,6 @@ export function logBytesOf(manifest: Manifest | null): number {
 
 /** Call it after a `writeManifest()` that has removed all versions with erased rows. */
 export function removeErasedIds(c: CommandContext, name: string): void {
-  if (c.services.cluster !== null) return;
   withKey(c, erasedKey(name), () => {
     if (c.findForWrite(1) !== 0) c.remove(1);
   });
@@ -141,24 +140,17 @@ export function keptCount(
   { services: { config } }: Pick<CommandContext, "services">,
   { keep }: Manifest,
 ): number {
-  return keep || (config.isPersistent ? DEFAULT_KEEP : DEFAULT_KEEP_WITHOUT_PERSISTENCE);
+  return keep || (tableFolderOf(config) === null ? DEFAULT_KEEP_WITHOUT_PERSISTENCE : DEFAULT_KEEP);
 }
 
-/** Frees the strings or files that only the manifest `before` named, and then replies. */
-export function freeAndReply(
+/** Replies once the tables' manager has seen the change, or has answered `request`. A transaction does not wait. */
+export function updateAndReply(
   c: CommandContext,
-  name: string,
-  before: Manifest | null,
   finish: Finish,
+  request: Promise<void> = askManager(c.services, "update"),
 ): void {
-  if (before !== null && hasFiles(before)) updateAndReply(c, finish);
-  else sweepAndReply(c, name, finish);
-}
-
-/** Replies once the tables' manager has seen the change. A transaction does not wait. */
-export function updateAndReply(c: CommandContext, finish: Finish): void {
   // The manager also updates every second, so a failed request loses nothing.
-  const updated = askManager(c.services, "update").catch(TableError.from);
+  const updated = request.catch(TableError.from);
   if (c.isInTransaction) finish(c.reply);
   else c.park(updated.then(() => finish));
 }

@@ -1,19 +1,15 @@
 // TABLE.SWITCH and TABLE.DROP.
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { CONSISTENCY_QUORUM } from "../../session.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
 import { hasFiles, type Manifest, versionOf } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { manifestKey } from "../../tables/table_keys.ts";
 import { switchedTo, trimmed, without } from "../../tables/version_states.ts";
 import type { CommandContext } from "../context/context.ts";
 import { askManager } from "./manager_requests.ts";
-import { TableAccess } from "./table_access.ts";
 import {
   type Change,
   checkInTimeSlices,
-  freeAndReply,
   keptCount,
   logBytesOf,
   logChange,
@@ -22,6 +18,7 @@ import {
   updateAndReply,
   writeManifest,
 } from "./table_changes.ts";
+import { areSettled } from "./table_settling.ts";
 import { nameAt, TableStore } from "./table_store.ts";
 import { checkedFooter } from "./version_check.ts";
 
@@ -47,21 +44,26 @@ function parseSwitch(c: CommandContext): Map<string, number> {
 export const SWITCH: Change = {
   prepare(c: CommandContext): boolean {
     const { services, isInTransaction } = c;
-    const access = new TableAccess(c, CONSISTENCY_QUORUM);
-    const targets = [...parseSwitch(c)].map(([name, number]) => {
-      const manifest = access.tables.requireManifest(name);
-      return { name, manifest, version: versionOf(manifest, name, number) };
-    });
+    const numbers = parseSwitch(c);
+    if (!areSettled(c, [...numbers.keys()])) return false;
+    const tables = TableStore.of(c);
+    const targets = [...numbers].map(([name, number]) => ({
+      name,
+      ...tables.versionOf(name, number),
+    }));
     function* check(): WaitingWork {
-      for (const { name, manifest, version } of targets) {
-        if (!hasFiles(manifest)) yield* access.checkComplete(name, version);
-        else yield* checkedFooter(services.tableFolder, name, version, !isInTransaction);
+      for (const target of targets) {
+        yield* checkedFooter(services.tableFolder, target.name, target, !isInTransaction);
       }
-      // A rollback must not wait for that.
-      for (const { name, manifest, version } of targets) {
-        if (!hasFiles(manifest) || version.state !== "staged" || isInTransaction) continue;
-        yield* resultOf(askManager(services, "readIn", fileNameOf(name, version.id)));
-      }
+      if (isInTransaction) return;
+      // A rollback must not wait until its version is resident.
+      const files = targets.map(({ name, id, bytes, state }) => ({
+        name,
+        id,
+        bytes,
+        willBeServed: state === "staged",
+      }));
+      yield* resultOf(askManager(services, "publish", files, false));
     }
     return checkInTimeSlices(c, check());
   },
@@ -72,7 +74,7 @@ export const SWITCH: Change = {
       const before = tables.requireManifest(name);
       const switched = switchedTo(before, versionOf(before, name, number).number);
       // Only a staged version adds to those that count.
-      const isStaged = versionOf(before, name, number).state === "staged" && hasFiles(before);
+      const isStaged = versionOf(before, name, number).state === "staged";
       return { name, before, next: isStaged ? trimmed(switched, keptCount(c, before)) : switched };
     });
     if (!c.hasLogSpace(changes.reduce((sum, { next }) => sum + logBytesOf(next), 0))) return;
@@ -82,13 +84,14 @@ export const SWITCH: Change = {
       const verb = next.served < before.served ? "rolled back" : "switched";
       if (next.served !== before.served) logChange(c, name, `${verb} to version ${next.served}`);
     }
-    if (changes.some(({ next }) => hasFiles(next))) updateAndReply(c, (reply) => reply.ok());
-    else c.reply.ok();
+    updateAndReply(c, (reply) => reply.ok());
   },
 };
 
 /** TABLE.DROP name [VERSION number] */
 export const DROP: Change = {
+  prepare: (c: CommandContext): boolean => c.argCount === 2 || areSettled(c, [nameAt(c, 1)]),
+
   run(c: CommandContext): void {
     const name = nameAt(c, 1);
     if (c.argCount === 2) return dropTable(c, name);
@@ -103,7 +106,7 @@ export const DROP: Change = {
     if (!writeManifest(c, name, without(before, [version]))) return;
     noteChange(c, 1);
     logChange(c, name, `dropped version ${version.number}`);
-    freeAndReply(c, name, before, (reply) => reply.integer(1));
+    updateAndReply(c, (reply) => reply.integer(1));
   },
 };
 
@@ -115,7 +118,11 @@ function dropTable(c: CommandContext, name: string): void {
   removeErasedIds(c, name);
   if (existed) noteChange(c, 1);
   if (existed) logChange(c, name, "dropped");
-  freeAndReply(c, name, before, (reply) => reply.integer(existed ? 1 : 0));
+  const mayHaveStrings = before === null || !hasFiles(before);
+  const swept = mayHaveStrings
+    ? askManager(c.services, "sweep", c.session.databaseNumber, name)
+    : undefined;
+  updateAndReply(c, (reply) => reply.integer(existed ? 1 : 0), swept);
 }
 
 function readableManifest(tables: TableStore, name: string): Manifest | null {

@@ -49,6 +49,16 @@ export class NodeFile implements Partial<Deno.FsFile> {
     return this.#transfer(fs.readSync, into) || null;
   }
 
+  read(into: Uint8Array): Promise<number | null> {
+    return new Promise((resolve, reject) => {
+      fs.read(this.#openFd, into, 0, lengthOf(into), this.#position, (error, count) => {
+        if (error !== null) return reject(denoError(error));
+        this.#offset += count;
+        resolve(count === 0 && into.byteLength > 0 ? null : count);
+      });
+    });
+  }
+
   writeSync(bytes: Uint8Array): number {
     return this.#transfer(fs.writeSync, bytes);
   }

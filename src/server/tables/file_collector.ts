@@ -1,11 +1,12 @@
 // Deletes the files that no manifest names. A finished one stays until that is synced, because a crash
-// could otherwise bring back a manifest without its file.
+// could otherwise bring back a manifest without its file. In a cluster, JetStream keeps it that long.
 import { toWallMs } from "../../clock.ts";
 import { isSynced } from "../../commands/server/wait_commands.ts";
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { ProcessState } from "../../config/settings.ts";
 import { fileNameOf, parseFileName } from "../../tables/file_format.ts";
 import { isFileOf, isLoading } from "../../tables/manifest.ts";
+import { isPrimary } from "./cluster/storage_requests.ts";
 import type { FoundTables, WatchedTable } from "./manifest_scan.ts";
 import type { TableHost } from "./table_host.ts";
 
@@ -15,6 +16,8 @@ const CLAIM_GRACE_MS = 2000;
 export class FileCollector {
   /** The backups that are running. */
   holdCount: number = 0;
+  /** A cluster's backup holds the files until this time. */
+  heldUntilMs: number = 0;
   /** The IDs of the lapsed claims that have been logged. */
   #abandonedIds = new Set<string>();
 
@@ -26,15 +29,17 @@ export class FileCollector {
     // A failed WAL rejects every step of a load, even its ABORT, and may need the load's space.
     const loads = ring?.isFailed ? [] : this.#runningLoads(found.tables);
     if (!found.isComplete) return;
-    for (const { name, manifest } of found.tables) {
+    for (const { name, manifest } of [...found.tables, ...found.arriving]) {
       for (const { id } of manifest.versions) candidates.delete(fileNameOf(name, id));
     }
     const unnamed = [...candidates].filter(([fileName]) => {
       const { name, id } = parseFileName(fileName)!;
-      return !loads.some((load) => load.name === name && isFileOf(load.manifest.claim!.id, id));
+      return !this.host.isOffered(fileName) &&
+        !loads.some((load) => load.name === name && isFileOf(load.manifest.claim!.id, id));
     });
     for (const [fileName, isFinished] of unnamed) if (!isFinished) await files.discard(fileName);
-    if (this.holdCount > 0 || !unnamed.some(([, isFinished]) => isFinished)) return;
+    const isHeld = this.holdCount > 0 || performance.now() < this.heldUntilMs;
+    if (isHeld || !unnamed.some(([, isFinished]) => isFinished)) return;
     const isStopping = (): boolean => settings.state !== ProcessState.READY;
     if (ring !== null && !await isSynced(ring, true, isStopping)) return;
     const unspared = files.unspared();
@@ -53,7 +58,7 @@ export class FileCollector {
       if (manifest.claim === null) return false;
       if (isLoading(manifest, wallMs) || isLoading(manifest, wallMs - CLAIM_GRACE_MS)) return true;
       this.#abandonedIds.add(manifest.claim.id);
-      if (!logged.has(manifest.claim.id)) {
+      if (!logged.has(manifest.claim.id) && isPrimary(services)) {
         services.log("warning", tableLogLine(name, database, "a load was abandoned"));
       }
       return false;

@@ -39,7 +39,8 @@ export async function rewriteFile(host: TableHost, order: RewriteOrder): Promise
     });
     if (bytes === undefined) return;
     await files.finish(fileName);
-    if (order.current()?.state === "served") await host.readIn(fileName);
+    const willBeServed = order.current()?.state === "served";
+    await host.publish([{ name: order.name, id, bytes, willBeServed }], true);
     await order.swap(id, bytes);
   } finally {
     await files.discard(fileName);

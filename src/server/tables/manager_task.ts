@@ -18,17 +18,22 @@ export function tableManagerTask(
   memory: WorkerMemory,
   fail: (error: unknown) => void,
 ): Task {
-  const { store, services: { settings, bus, ring } } = engine;
+  const { store, services: { settings, bus, ring, cluster } } = engine;
+  // Once the manager is loaded, another node may have offered it some.
+  let hasFiles = folder.path !== null &&
+    readdirSync(folder.path).some((name) => name.startsWith("snapshot-table-"));
   let isRecovered: boolean | undefined;
   // The first call is within a second after the start, before a client is likely to add a table.
   const hasRecoveredTables = (): boolean => {
-    isRecovered ??= (ring?.number("loadedEntries") ?? 0) > 0 && store.shards.some(manifestsAdded);
+    const hasLoaded = cluster !== null || (ring?.number("loadedEntries") ?? 0) > 0;
+    isRecovered ??= hasLoaded && store.shards.some(manifestsAdded);
     return isRecovered;
   };
   const load = lateImport("the tables' manager", async () => {
     const { TableManager } = await awaitInRuntime(import("./table_manager.ts"));
     const manager = new TableManager(engine, folder, memory, fail, hasRecoveredTables);
     await manager.files.list();
+    hasFiles = true;
     return manager;
   });
   bus.answer("table-manager", async (request): Promise<ManagerAnswer> => {
@@ -38,11 +43,9 @@ export function tableManagerTask(
       return { result: await Reflect.apply(manager[call], manager, args) };
     } catch (error) {
       if (!(error instanceof TableError || error instanceof LoadFailure)) fail(error);
-      return { error: (error as Error).message };
+      return { error: (error as Error).message, code: (error as TableError).code };
     }
   });
-  const hasFiles = folder.path !== null &&
-    readdirSync(folder.path).some((name) => name.startsWith("snapshot-table-"));
   return (): number => {
     if (settings.state !== ProcessState.READY) return SECOND_MS;
     if (hasRecoveredTables() || hasFiles || store.shards.some(manifestsAdded)) {

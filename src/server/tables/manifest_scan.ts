@@ -1,8 +1,8 @@
 // Reads the manifests of all tables in all databases. It parses only those that have changed.
 import { joinPieces, startsWith } from "../../bytes/piecewise_bytes.ts";
 import { withString } from "../../commands/tables/locked_string.ts";
+import { ProcessState } from "../../config/settings.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import type { Work } from "../../runtime/pacing.ts";
 import { manifestsAdded } from "../../store/store.ts";
 import {
@@ -22,18 +22,21 @@ export interface WatchedTable {
   readonly name: string;
   /** The database's number as clients see it. */
   readonly database: number;
+  readonly slot: number;
   /** It stays the same object until the table changes. */
   readonly manifest: Manifest;
 }
 
-export function labelOf({ database, name }: WatchedTable): string {
+export function labelOf({ database, name }: Pick<WatchedTable, "database" | "name">): string {
   return `${database} ${name}`;
 }
 
 export interface FoundTables {
-  /** In a cluster, only the primary of a manifest's slot has it here. */
+  /** In a cluster, those in the slots that the group serves. */
   readonly tables: readonly WatchedTable[];
-  /** False if a manifest may be missing, because it moved during the scan, or is unreadable. */
+  /** Those in its other slots, which are being imported, or have just been given away. */
+  readonly arriving: readonly WatchedTable[];
+  /** False if a manifest may be missing, because it moved or the node reloaded during the scan, or is unreadable. */
   readonly isComplete: boolean;
 }
 
@@ -50,20 +53,22 @@ export class ManifestScan {
   *read(): Work<FoundTables> {
     const { settings, cluster } = this.#engine.services;
     const addedCount = this.#addedCount();
-    // A replica knows its keys too, so that it needs no scan after a failover.
+    const loadCount = cluster?.facts?.loads;
     const keys = yield* this.#keys.find();
-    if (cluster !== null && cluster.role !== NODE_PRIMARY) return { tables: [], isComplete: false };
     const databases = settings.databaseTable();
     const tables: WatchedTable[] = [];
+    const arriving: WatchedTable[] = [];
     for (const found of keys) {
-      if (cluster?.slots.listedSlots?.[found.slot] === 0) continue;
+      const list = cluster?.slots.listedSlots?.[found.slot] === 0 ? arriving : tables;
       const manifest = this.#manifestAt(found);
       const database = databases.indexOf(found.key.database);
-      if (manifest !== null) tables.push({ name: found.name, database, manifest });
+      if (manifest !== null) list.push({ name: found.name, database, slot: found.slot, manifest });
       yield null;
     }
-    const isReadable = tables.every(({ manifest }) => manifest !== UNREADABLE);
-    return { tables, isComplete: isReadable && addedCount === this.#addedCount() };
+    const isReadable = [...tables, ...arriving].every(({ manifest }) => manifest !== UNREADABLE);
+    const isSame = addedCount === this.#addedCount() && loadCount === cluster?.facts?.loads &&
+      settings.state === ProcessState.READY;
+    return { tables, arriving, isComplete: isReadable && isSame };
   }
 
   #addedCount(): number {

@@ -1,129 +1,167 @@
 // Turns the tables whose versions are strings into files: those of release 0.12.0, and those that a
-// client has copied key by key.
+// client has copied key by key. Their commands wait for that.
 //
-// The strings serve until one write replaces the manifest, and are deleted only afterwards. After a
-// crash before that write, the collector deletes the files. After a later one, the next start deletes
-// the strings.
-import { latin1 } from "../../bytes/latin1.ts";
+// One write replaces the manifest, and the strings are deleted only afterwards. After a crash before that
+// write, the collector deletes the files. After a later one, the next start or primary deletes the strings.
 import { toWallMs } from "../../clock.ts";
 import { requestSnapshot } from "../../commands/server/persistence_commands.ts";
 import { tableLogLine } from "../../commands/tables/table_log.ts";
+import { hasTablesLevel, requireTablesLevel } from "../../commands/tables/tables_level.ts";
 import { ProcessState } from "../../config/settings.ts";
-import { isTableKey } from "../../config/table_prefix.ts";
-import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { SECOND_MS } from "../../runtime/second_timer.ts";
-import { record, type Shard } from "../../store/store.ts";
+import { sleep } from "../../runtime/sleep.ts";
 import { hasFiles, isLoading, type Manifest } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
-import { parseTableKey } from "../../tables/table_keys.ts";
 import { runInBackground } from "./background_work.ts";
-import { askInternally } from "./internal_command.ts";
+import { SpreadStrings } from "./cluster/spread_strings.ts";
+import { isPrimary } from "./cluster/storage_requests.ts";
 import { labelOf, UNREADABLE, type WatchedTable } from "./manifest_scan.ts";
+import { sweepStrings } from "./string_sweep.ts";
 import { TableConversion } from "./table_conversion.ts";
 import type { TableHost } from "./table_host.ts";
 
 /** After a failed attempt, a table rests for this many times its duration. */
 const REST_FACTOR = 10;
-const REST_MS_MAX = 600_000;
-const CHAINS_PER_STEP = 64;
+const REST_MS_MAX = 60_000;
+const POLL_MS = 20;
+
+interface Failure {
+  readonly reason: string;
+  readonly retryAtMs: number;
+}
 
 export class Migration {
-  /** When each table whose conversion has failed is tried again. */
-  readonly #retryTimes = new WeakMap<Manifest, number>();
+  readonly #failures = new WeakMap<Manifest, Failure>();
   /** The tables that the server has started with, or null before the first look. */
   #recovered: ReadonlySet<string> | null = null;
-  /** The names of the tables with files that may still have strings, by the internal database. */
+  /** The tables of strings, by `labelOf()`. */
+  #unconverted = new Map<string, WatchedTable>();
+  /** The labels of those that clients wait for, which go first. */
+  readonly #awaited = new Set<string>();
+  /** The names of the other tables that may still have strings, by the internal database. */
   readonly #unswept = new Map<number, Set<string>>();
-  #isRunning: boolean = false;
-  #hasDeleted: boolean = false;
+  #running: Promise<void> | null = null;
 
   /** `hasRecoveredTables` says whether the server has started with tables. */
   constructor(readonly host: TableHost, readonly hasRecoveredTables: () => boolean) {}
 
   /** Takes all tables, every second and after each change. Long work continues in the background. */
   follow(tables: readonly WatchedTable[]): void {
+    const { services } = this.host.engine;
+    const before = this.#unconverted;
+    this.#unconverted = new Map(
+      tables.filter(({ manifest }) => !hasFiles(manifest)).map((it) => [labelOf(it), it]),
+    );
     if (this.#recovered === null) {
       const recovered = this.hasRecoveredTables() ? tables : [];
       this.#recovered = new Set(recovered.map(labelOf));
       for (const table of recovered) {
-        if (table.manifest !== UNREADABLE && hasFiles(table.manifest)) this.#noteUnswept(table);
+        if (table.manifest !== UNREADABLE) before.set(labelOf(table), table);
       }
     }
-    if (this.#isRunning) return;
-    const nowMs = performance.now();
-    const wallMs = toWallMs(this.host.engine.clock.nowMs());
-    const due = tables.filter(({ manifest }) =>
-      !hasFiles(manifest) && !isLoading(manifest, wallMs) &&
-      (this.#retryTimes.get(manifest) ?? 0) <= nowMs
-    );
-    if (due.length === 0 && this.#unswept.size === 0) return;
-    this.#isRunning = true;
-    this.#run(due).catch(this.host.fail).finally(() => {
-      this.#isRunning = false;
+    for (const [label, { database, name }] of before) {
+      if (!this.#unconverted.has(label)) this.#noteUnswept(database, name);
+    }
+    if (this.#running !== null || this.#unconverted.size + this.#unswept.size === 0) return;
+    if (!isPrimary(services) || !SpreadStrings.areReachable(services)) return;
+    this.#running = this.#run().catch(this.host.fail).finally(() => {
+      this.#running = null;
     });
   }
 
-  async #run(tables: readonly WatchedTable[]): Promise<void> {
-    const { services } = this.host.engine;
-    for (const table of tables) {
-      if (services.settings.state === ProcessState.READY) await this.#convert(table);
+  /** See `ManagerCalls`. */
+  async settle(database: number, name: string): Promise<void> {
+    const label = labelOf({ database, name });
+    while (this.#unconverted.has(label)) {
+      if (!this.#recovered!.has(label)) requireTablesLevel(this.host.engine.services);
+      const failure = this.#failures.get(this.#unconverted.get(label)!.manifest);
+      if (failure !== undefined && performance.now() < failure.retryAtMs) {
+        throw new TableError(
+          `the table '${name}' cannot be used until it is turned into files: ${failure.reason}`,
+        );
+      }
+      this.#awaited.add(label);
+      await sleep(POLL_MS);
+      await this.host.update();
     }
-    // One scan serves all tables, however many there are.
-    for (const [database, names] of this.#unswept) {
-      await runInBackground(this.host.engine, this.#sweep(database, names))
-        .then(() => this.#unswept.delete(database), TableError.from);
+  }
+
+  /** See `ManagerCalls`. */
+  async sweep(database: number, name: string): Promise<void> {
+    await this.#running;
+    this.#noteUnswept(database, name);
+    await this.host.update();
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { engine } = this.host;
+    const { services } = engine;
+    const due = new Map(
+      this.#unconverted.entries().filter(([label, table]) => this.#isDue(label, table)),
+    );
+    while (due.size > 0 && services.settings.state === ProcessState.READY) {
+      const label = this.#awaited.values().find((it) => due.has(it)) ?? due.keys().next().value!;
+      await this.#convert(due.get(label)!);
+      due.delete(label);
+      this.#awaited.delete(label);
     }
-    // The last snapshot and the WAL have the strings, with rows that are erased now or later.
-    if (this.#hasDeleted && services.ring !== null) void requestSnapshot({ services });
-    this.#hasDeleted = false;
+    await this.host.update();
+    let hasDeleted = false;
+    for (const [database, names] of [...this.#unswept]) {
+      const number = services.settings.databaseTable().indexOf(database);
+      // A table may have arrived as strings again.
+      const swept = new Set(
+        names.values().filter((name) =>
+          !this.#unconverted.has(labelOf({ database: number, name }))
+        ),
+      );
+      this.#unswept.delete(database);
+      try {
+        if (await runInBackground(engine, sweepStrings(this.host, database, swept))) {
+          hasDeleted = true;
+        }
+      } catch (error) {
+        TableError.from(error);
+        for (const name of swept) this.#noteUnswept(number, name);
+      }
+    }
+    // The last snapshot and the log have the strings, with rows that are erased now or later.
+    if (hasDeleted && (services.ring ?? services.cluster) !== null) {
+      void requestSnapshot({ services });
+    }
+  }
+
+  /** A cluster raises its level by itself only for the tables that it has started with. */
+  #isDue(label: string, { manifest }: WatchedTable): boolean {
+    const { services, clock } = this.host.engine;
+    const isRecovered = this.#recovered!.has(label);
+    return (isRecovered ||
+      hasTablesLevel(services) && !isLoading(manifest, toWallMs(clock.nowMs()))) &&
+      (this.#failures.get(manifest)?.retryAtMs ?? 0) <= performance.now();
   }
 
   async #convert(table: WatchedTable): Promise<void> {
     const { name, database, manifest } = table;
-    const { services } = this.host.engine;
     const startMs = performance.now();
     // Only a table that has just arrived may still get the keys that it lacks.
     const acceptsGaps = this.#recovered!.has(labelOf(table));
-    const conversion = new TableConversion(this.host, table, acceptsGaps);
     try {
-      if (await conversion.run()) this.#noteUnswept(table);
+      await new TableConversion(this.host, table, acceptsGaps).run();
     } catch (error) {
-      const { message } = TableError.from(error);
+      const { message: reason } = TableError.from(error);
       const nowMs = performance.now();
       const restMs = Math.min(Math.max(SECOND_MS, REST_FACTOR * (nowMs - startMs)), REST_MS_MAX);
-      if (!this.#retryTimes.has(manifest)) {
-        const text = `it stays in memory as strings until it can be turned into files: ${message}`;
-        services.log("warning", tableLogLine(name, database, text));
+      if (!this.#failures.has(manifest)) {
+        const text = `it cannot be used until it is turned into files: ${reason}`;
+        this.host.engine.services.log("warning", tableLogLine(name, database, text));
       }
-      this.#retryTimes.set(manifest, nowMs + restMs);
+      this.#failures.set(manifest, { reason, retryAtMs: nowMs + restMs });
     }
   }
 
-  #noteUnswept({ name, database }: WatchedTable): void {
+  #noteUnswept(database: number, name: string): void {
     const { settings } = this.host.engine.services;
     this.#unswept.getOrInsert(settings.databaseAt(database), new Set()).add(name);
-  }
-
-  /** Deletes the schemas and pages of these tables. Throws if the server takes no writes. */
-  *#sweep(database: number, names: ReadonlySet<string>): WaitingWork {
-    const { store, services: { settings } } = this.host.engine;
-    const keys: string[] = [];
-    const visit = (shard: Shard, ref: number): void => {
-      const start = record.keyStartOf(shard, ref);
-      const end = start + record.keyBytesOf(shard, ref);
-      if (record.databaseOf(shard, ref) !== database || !isTableKey(shard.u8, start, end)) return;
-      const text = latin1(shard.u8.subarray(start, end));
-      const parts = parseTableKey(text);
-      if (parts?.id !== undefined && names.has(parts.name)) keys.push(text);
-    };
-    for (const _ of store.scanInSteps(CHAINS_PER_STEP, visit, database)) {
-      if (keys.length > 0) {
-        const number = settings.databaseTable().indexOf(database);
-        const reply = yield* resultOf(askInternally(this.host, number, ["DEL", ...keys.splice(0)]));
-        if ("error" in reply) throw TableError.of(reply.error);
-        this.#hasDeleted = true;
-      }
-      yield null;
-    }
   }
 }

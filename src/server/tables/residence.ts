@@ -3,6 +3,7 @@
 // A served version is read in if it fits into nine tenths of `maxmemory`, beside the smaller ones and
 // what eviction cannot free. It then stays until a write or a smaller version needs the last tenth too.
 // The gap between these two levels, and a rest after it has given way, keep it from coming and going.
+// A replica evicts nothing, so it takes a version only into the memory that its keys leave.
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { trafficBytes, usableBytes } from "../../config/memory_budget.ts";
 import { TABLES_MEMORY_SHARE } from "../../limits.ts";
@@ -10,15 +11,22 @@ import { boundLibc } from "../../runtime/libc.ts";
 import { fileNameOf } from "../../tables/file_format.ts";
 import { hasFiles, servedVersion } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
+import { isPrimary } from "./cluster/storage_requests.ts";
 import type { WatchedTable } from "./manifest_scan.ts";
 import { fillPages } from "./page_filling.ts";
 import { SharedIndexes } from "./shared_indexes.ts";
 import { createPagesMemory, type SharedPages } from "./shared_pages.ts";
 import type { TableHost } from "./table_host.ts";
-import { unevictableBytes } from "./table_memory.ts";
+import { limitBytesOf, unevictableBytes } from "./table_memory.ts";
 
 /** Larger versions make room for a smaller one above this share of `maxmemory`. */
 const CROWDED_SHARE = 31 / 32;
+/**
+ * The shares of `maxmemory` up to which a replica reads a version in, and keeps it. They exceed one, because
+ * its primary fills the memory beside that version.
+ */
+const REPLICA_FITTING_SHARE = 33 / 32;
+const REPLICA_KEPT_SHARE = 17 / 16;
 /** A version that was read in ahead waits this long for its switch. */
 const AHEAD_MS = 10_000;
 /** The rest doubles each time that a version gives way or fails. */
@@ -61,13 +69,14 @@ export class Residence {
   constructor(host: TableHost) {
     this.#host = host;
     this.indexes = new SharedIndexes(host);
-    this.#limitBytes = host.engine.store.account.limitBytes;
+    this.#limitBytes = limitBytesOf(host.engine);
     host.folder.onDeleted((fileName) => this.#drop(fileName, "it was deleted"));
   }
 
   /** Takes all tables, every second and after each change. Long work continues in the background. */
   follow(tables: readonly WatchedTable[]): void {
-    const served = new Map(tables.flatMap(servedOf).map((it) => [it.fileName, it]));
+    const present = tables.flatMap(servedOf).filter(({ fileName }) => !this.#host.awaits(fileName));
+    const served = new Map(present.map((it) => [it.fileName, it]));
     const nowMs = this.#host.engine.clock.nowMs();
     this.#served = served;
     for (const [fileName, held] of this.#held) {
@@ -122,7 +131,13 @@ export class Residence {
   }
 
   async #followLimit(): Promise<void> {
-    const { limitBytes } = this.#host.engine.store.account;
+    const { engine } = this.#host;
+    const limitBytes = limitBytesOf(engine);
+    if (!isPrimary(engine.services)) {
+      const { usedBytes, residentBytes } = engine.store.account;
+      const bytesMax = REPLICA_KEPT_SHARE * limitBytes - (usedBytes - residentBytes);
+      this.#dropLargest(bytesMax, "this replica's keys need its memory");
+    }
     const limitBefore = this.#limitBytes;
     this.#limitBytes = limitBytes;
     if (limitBytes !== limitBefore) this.#rests.clear();
@@ -133,7 +148,9 @@ export class Residence {
 
   /** Reads in the served versions that fit, the smallest first. */
   async #review(): Promise<void> {
-    const { store: { account }, clock } = this.#host.engine;
+    const { engine } = this.#host;
+    const { clock } = engine;
+    const crowdedShare = isPrimary(engine.services) ? CROWDED_SHARE : REPLICA_FITTING_SHARE;
     const isCandidate = ({ fileName, bytes }: Served): boolean =>
       !this.#held.has(fileName) && this.#served.has(fileName) && this.#fits(0, bytes) &&
       (this.#rests.get(fileName)?.untilMs ?? 0) <= clock.nowMs();
@@ -147,7 +164,7 @@ export class Residence {
         if (!this.#fits(keptBytes + smallerBytes, bytes)) return;
         await this.#inTurn(async () => {
           if (!isCandidate(served)) return;
-          const bytesMax = CROWDED_SHARE * account.limitBytes - keptBytes - bytes;
+          const bytesMax = crowdedShare * limitBytesOf(engine) - keptBytes - bytes;
           if (this.#dropLargest(bytesMax, "a smaller table needs its memory", bytes)) {
             await this.#fillServed(served);
           }
@@ -161,14 +178,20 @@ export class Residence {
   async #keptBytes(addedBytes: number): Promise<number> {
     const { engine } = this.#host;
     const { usedBytes, residentBytes } = engine.store.account;
-    if (this.#fits(usedBytes, addedBytes)) return usedBytes - residentBytes;
+    if (!isPrimary(engine.services) || this.#fits(usedBytes, addedBytes)) {
+      return usedBytes - residentBytes;
+    }
     return await unevictableBytes(engine);
   }
 
   #fits(keptBytes: number, addedBytes: number): boolean {
-    const { store, services: { config } } = this.#host.engine;
-    const { limitBytes } = store.account;
-    if (keptBytes + addedBytes > TABLES_MEMORY_SHARE * limitBytes) return false;
+    const { store, services } = this.#host.engine;
+    const { config } = services;
+    const limitBytes = limitBytesOf(this.#host.engine);
+    const share = isPrimary(services) ? TABLES_MEMORY_SHARE : REPLICA_FITTING_SHARE;
+    if (
+      addedBytes > TABLES_MEMORY_SHARE * limitBytes || keptBytes + addedBytes > share * limitBytes
+    ) return false;
     if (boundLibc() !== null) return true;
     // Without FFI, the process keeps the memory of evicted keys.
     const { usedBytes, freePageBytes } = store.totals();

@@ -51,6 +51,7 @@ export class Scrub {
     for (const table of tables.filter(({ manifest }) => hasFiles(manifest))) {
       for (const version of table.manifest.versions) {
         const fileName = fileNameOf(table.name, version.id);
+        if (this.#host.awaits(fileName)) continue;
         if (!gone.delete(fileName)) this.#files.set(fileName, { table, version, dueAtMs });
       }
     }

@@ -1,6 +1,7 @@
 // Writes the files of one table whose versions are strings, and then replaces its manifest.
 import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { TableStore } from "../../commands/tables/table_store.ts";
+import { hasTablesLevel } from "../../commands/tables/tables_level.ts";
 import { counted } from "../../config/counted.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { fileBytesOf, type FileDescription, fileNameOf } from "../../tables/file_format.ts";
@@ -15,10 +16,11 @@ import {
 } from "../../tables/manifest.ts";
 import { SCHEMA_BYTES_MAX } from "../../tables/schema.ts";
 import { FILES_FORMAT } from "../../tables/stored_json.ts";
-import { StringVersion } from "../../tables/string_version.ts";
+import { type PageStrings, StringVersion } from "../../tables/string_version.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { manifestKey, pagePrefix, randomId, schemaKey } from "../../tables/table_keys.ts";
 import { runInBackground } from "./background_work.ts";
+import { SpreadStrings } from "./cluster/spread_strings.ts";
 import { askInternally } from "./internal_command.ts";
 import type { WatchedTable } from "./manifest_scan.ts";
 import type { TableHost } from "./table_host.ts";
@@ -47,15 +49,17 @@ export class TableConversion {
     );
   }
 
-  /** Returns false if the table has changed meanwhile. Throws a `TableError`. */
-  async run(): Promise<boolean> {
+  /** Does nothing if the table has changed meanwhile. Throws a `TableError`. */
+  async run(): Promise<void> {
     const { files, engine } = this.host;
     const { services } = engine;
     const { name, database } = this.table;
     const stored = this.#tables.copyOf(manifestKey(name), MANIFEST_BYTES_MAX);
     const manifest = stored && parseManifest(stored, name);
-    if (manifest === null || hasFiles(manifest)) return false;
-    const planned = await runInBackground(engine, this.#plan(manifest));
+    if (manifest === null || hasFiles(manifest)) return;
+    using spread = services.cluster && new SpreadStrings(this.host, database);
+    if (spread !== null && !hasTablesLevel(services)) await spread.raiseLevel();
+    const planned = await runInBackground(engine, this.#plan(manifest, spread));
     const written = planned.filter(({ file }) => file !== null);
     using _spared = await files.create(
       written.map(({ version: { id, bytes } }) => ({ fileName: fileNameOf(name, id), bytes })),
@@ -65,23 +69,30 @@ export class TableConversion {
     } finally {
       for (const { version } of written) await files.discard(fileNameOf(name, version.id));
     }
+    await this.host.publish(
+      written.map(({ version: { id, bytes } }) => ({ name, id, bytes, willBeServed: false })),
+      true,
+    );
     const versions = planned.map(({ version }) => version);
-    const converted = manifestBytes({ ...manifest, format: FILES_FORMAT, versions });
+    const converted = manifestBytes({ ...manifest, format: FILES_FORMAT, versions, claim: null });
     const command = ["TABLE._FILES", "CONVERT", name, stored!.subarray(0, STAMP_BYTES), converted];
     const reply = await askInternally(this.host, database, command);
     if ("error" in reply) throw TableError.of(reply.error);
-    if (reply.result === 0) return false;
+    if (reply.result === 0) return;
     const text = `turned ${counted(written.length, "version")} into files`;
     services.log("info", tableLogLine(name, database, text));
     for (const text of this.#warnings) services.log("warning", tableLogLine(name, database, text));
-    return true;
   }
 
-  *#plan({ versions }: Manifest): WaitingWork<PlannedVersion[]> {
+  *#plan({ versions }: Manifest, spread: SpreadStrings | null): WaitingWork<PlannedVersion[]> {
     const planned: PlannedVersion[] = [];
     for (const version of versions) {
       const id = randomId();
-      const strings = this.#stringsOf(version);
+      const prefix = pagePrefix(this.table.name, version.id);
+      const pages: PageStrings = spread === null
+        ? (number) => this.#tables.copyOf(prefix + number)
+        : yield* resultOf(spread.gather(prefix, version));
+      const strings = this.#stringsOf(version, pages);
       if (strings === null) {
         planned.push({ version: { ...version, id }, file: null });
         continue;
@@ -97,11 +108,11 @@ export class TableConversion {
     return planned;
   }
 
-  #stringsOf(version: Version): StringVersion | null {
+  #stringsOf(version: Version, pages: PageStrings): StringVersion | null {
     const { name } = this.table;
     const prefix = pagePrefix(name, version.id);
     const stringOf = (number: number): Uint8Array | null => {
-      const bytes = this.#tables.copyOf(prefix + number);
+      const bytes = pages(number);
       if (bytes !== null || this.acceptsGaps) return bytes;
       throw new TableError(`its page ${prefix}${number} is missing`);
     };

@@ -50,6 +50,25 @@ export class TableFiles {
     return this.#entries.values().reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
+  /** Whether a file is finished, and has this length if one is given. */
+  has(fileName: string, bytes?: number): boolean {
+    const entry = this.#entries.get(fileName);
+    return entry?.partial === null && entry.bytes === (bytes ?? entry.bytes);
+  }
+
+  /** Returns the ID and the final length of each file. */
+  versions(): { id: string; bytes: number }[] {
+    return Array.from(this.#entries, ([fileName, { bytes }]) => ({
+      id: parseFileName(fileName)!.id,
+      bytes,
+    }));
+  }
+
+  /** Returns the present path of a file that is not temporary. */
+  pathOf(fileName: string): string {
+    return `${this.#path}/${this.has(fileName) ? fileName : partialNameOf(fileName)}`;
+  }
+
   /** Finds the files of an earlier run. */
   async list(): Promise<void> {
     const path = this.#path;
@@ -94,6 +113,33 @@ export class TableFiles {
     using _spared = this.spare(fileName);
     entry.finishing ??= this.#finish(fileName, entry);
     await entry.finishing;
+  }
+
+  /** See `PeerCalls`. */
+  async checkSpace(bytes: number, droppableBytes: number): Promise<number> {
+    return (await this.#chooseFolder(bytes, droppableBytes))[1];
+  }
+
+  /** Gives a finished file another name, and replaces any file that has it. */
+  async rename(from: string, to: string): Promise<void> {
+    const path = this.#path!;
+    await this.discard(to);
+    try {
+      await awaitInRuntime(fs.promises.rename(`${path}/${from}`, `${path}/${to}`));
+    } catch (error) {
+      throw new TableError(`the version's file cannot be renamed: ${(error as Error).message}`);
+    }
+    const replaced = this.#entries.get(to);
+    this.#entries.set(to, { ...this.#entries.get(from)!, sparedCount: 0 });
+    this.#entries.delete(from);
+    if (replaced === undefined) return;
+    if (replaced.isInMemory) giveMemory(this.#engine, replaced.bytes);
+    await this.#report({ kind: "deleted", fileName: to });
+  }
+
+  /** Forgets a finished file that someone else has deleted. */
+  async check(fileName: string): Promise<void> {
+    if (this.has(fileName) && !fs.existsSync(this.pathOf(fileName))) await this.delete(fileName);
   }
 
   /** Deletes a file, unless it is finished. */
@@ -145,6 +191,12 @@ export class TableFiles {
 
   /** Takes the first folder with space, and throws the refusal of the first if there is none. */
   async #chooseFolder(bytes: number, droppableBytes: number): Promise<[string, number]> {
+    // The folder of a cluster's node may have been wiped.
+    if (this.#path !== null) {
+      await awaitInRuntime(fs.promises.mkdir(this.#path, { recursive: true, mode: 0o700 })).catch(
+        () => {},
+      );
+    }
     const folders = this.#path === null
       ? temporaryFolders(this.#engine.services.config.dataDir)
       : [this.#path];

@@ -21,6 +21,11 @@ export function unitsOf(bytes: number): number {
   return Math.ceil(bytes / ACCOUNT_UNIT_BYTES);
 }
 
+/** Returns `maxmemory`. The account of a replica has no limit, because only its primary evicts. */
+export function limitBytesOf({ store, services: { cluster, settings } }: Engine): number {
+  return cluster === null ? store.account.limitBytes : settings.maxmemoryBytes;
+}
+
 /** Estimates the used memory that neither eviction nor resident versions can free. */
 export function unevictableBytes(engine: Engine): Promise<number> {
   const { store, services: { settings, searches } } = engine;
@@ -67,7 +72,7 @@ export async function releaseFreePages(engine: Engine, takenBytes: number): Prom
  */
 export async function takeMemory(engine: Engine, bytes: number): Promise<boolean> {
   const { account } = engine.store;
-  const bytesMax = TABLES_MEMORY_SHARE * account.limitBytes - bytes;
+  const bytesMax = TABLES_MEMORY_SHARE * limitBytesOf(engine) - bytes;
   if (account.usedBytes > bytesMax) {
     const keptBytes = await unevictableBytes(engine);
     if (keptBytes > bytesMax) return false;

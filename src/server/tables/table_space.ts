@@ -5,7 +5,7 @@ import { TABLES_MEMORY_SHARE } from "../../limits.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { diskSpaceOf, isInMemory } from "../../wal/disk/disk_space.ts";
 import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";
-import { unevictableBytes } from "./table_memory.ts";
+import { limitBytesOf, unevictableBytes } from "./table_memory.ts";
 
 export interface SpaceUse {
   /** The final length of all files. */
@@ -39,11 +39,15 @@ export async function spaceLeftBy(
 }
 
 async function boundsOf(engine: Engine, folder: string, use: SpaceUse): Promise<Bound[]> {
-  const { store, services: { config: { tableBytesMax, isPersistent } } } = engine;
+  const { store, services: { config: { tableBytesMax, isPersistent: hasWal, cluster } } } = engine;
+  // A cluster's node writes temporary snapshots.
+  const isPersistent = hasWal || cluster !== null;
   const keyBytes = isPersistent ? store.uncompressedBytes() : 0;
   const bounds: Bound[] = [{
     bytes: bytesForOtherFiles(diskSpaceOf(folder), keyBytes) - use.unwrittenBytes,
-    source: `beyond what other loads${isPersistent ? " and the WAL" : ""} need, ${folder}`,
+    source: `beyond what other loads${
+      hasWal ? " and the WAL" : isPersistent ? " and snapshots" : ""
+    } need, ${folder}`,
     remedy: isPersistent ? "free or add space" : "set TMPDIR to a larger disk",
   }];
   if (tableBytesMax > 0) {
@@ -52,7 +56,7 @@ async function boundsOf(engine: Engine, folder: string, use: SpaceUse): Promise<
   }
   if (isInMemory(folder)) {
     bounds.push({
-      bytes: TABLES_MEMORY_SHARE * store.account.limitBytes - await unevictableBytes(engine),
+      bytes: TABLES_MEMORY_SHARE * limitBytesOf(engine) - await unevictableBytes(engine),
       source: `${folder} is a tmpfs, for which maxmemory`,
       remedy: "raise maxmemory, or use a folder on a disk",
     });

@@ -5,22 +5,22 @@ import { isResident } from "../../commands/tables/resident_versions.ts";
 import { badPagesOf } from "../../commands/tables/scrub_results.ts";
 import { TABLES_REPORTED_MAX } from "../../limits.ts";
 import { fileNameOf } from "../../tables/file_format.ts";
-import { hasFiles, isLoading, servedVersion, type Version } from "../../tables/manifest.ts";
+import { hasFiles, isLoading, servedVersion, totalBytesOf } from "../../tables/manifest.ts";
 import type { TableFigures } from "../../telemetry/table_figures.ts";
+import { FooterChecks } from "./footer_checks.ts";
 import { UNREADABLE, type WatchedTable } from "./manifest_scan.ts";
-import { PageChecks } from "./page_checks.ts";
 import type { Rewrites } from "./rewrites.ts";
 import type { TableHost } from "./table_host.ts";
 
 export class TableWatch {
   readonly #host: TableHost;
   readonly #rewrites: Rewrites;
-  readonly #checks: PageChecks;
+  readonly #checks: FooterChecks;
 
   constructor(host: TableHost, rewrites: Rewrites) {
     this.#host = host;
     this.#rewrites = rewrites;
-    this.#checks = new PageChecks(host);
+    this.#checks = new FooterChecks(host);
   }
 
   /** Takes all tables, every second and after each change. */
@@ -28,7 +28,9 @@ export class TableWatch {
     const { engine, fail } = this.#host;
     const tables = all.slice(0, TABLES_REPORTED_MAX);
     engine.services.metrics.tables.write(tables.map((table) => this.#figuresOf(table)));
-    this.#checks.run(tables).catch(fail);
+    const files = tables.filter(({ manifest }) => hasFiles(manifest))
+      .flatMap(({ name, manifest }) => manifest.versions.map((version) => ({ name, version })));
+    this.#checks.run(files).catch(fail);
   }
 
   #figuresOf(table: WatchedTable): TableFigures {
@@ -36,30 +38,26 @@ export class TableWatch {
     const { name, database, manifest } = table;
     const { versions } = manifest;
     const served = servedVersion(manifest);
-    const checks = versions.map(({ id }) => this.#checks.resultOf(table, id));
-    const isDamaged = manifest === UNREADABLE || checks.some((check) => check?.isDamaged) ||
+    const checks = versions.map(({ id }) => this.#checks.isDamaged(fileNameOf(name, id)));
+    const isDamaged = manifest === UNREADABLE || checks.includes(true) ||
+      this.#host.hasLost(table) ||
       versions.some(({ id }) => badPagesOf(services, fileNameOf(name, id)) > 0);
     return {
       name,
       database,
       version: served?.number ?? null,
       loadedAtMs: served?.loadedAtMs ?? null,
-      rowCount: served ? this.#rowCountOf(table, served) : null,
+      rowCount: served ? served.rowCount - erasedCountOf(served) : null,
       bytes: served?.bytes ?? null,
       isResident: served && hasFiles(manifest)
         ? isResident(services, fileNameOf(name, served.id))
         : null,
-      diskBytes: hasFiles(manifest) ? versions.reduce((sum, { bytes }) => sum + bytes, 0) : null,
+      diskBytes: hasFiles(manifest) ? totalBytesOf(versions) : null,
       pendingRewrites: versions.filter(isRewritePending).length,
       hasFailedRewrite: versions.some((version) => this.#rewrites.hasFailed(version)),
       maxAgeS: manifest.maxAgeS || null,
       isDamaged: !isDamaged && checks.includes(undefined) ? null : isDamaged,
       isAbandoned: manifest.claim !== null && !isLoading(manifest, toWallMs(clock.nowMs())),
     };
-  }
-
-  #rowCountOf(table: WatchedTable, version: Version): number | null {
-    if (hasFiles(table.manifest)) return version.rowCount - erasedCountOf(version);
-    return this.#checks.resultOf(table, version.id)?.rowCount ?? null;
   }
 }

@@ -5,7 +5,7 @@
 import type { OpenTableFile, TableFolder } from "../../commands/tables/table_folder.ts";
 import type { Bus } from "../../process/bus.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import { TableError, unreadableFile } from "../../tables/table_error.ts";
+import { NO_SUCH_FILE, TableError, unreadableFile } from "../../tables/table_error.ts";
 import type { BoundedStore } from "../../wal/disk/data_bounds.ts";
 import { diskSpaceOf } from "../../wal/disk/disk_space.ts";
 import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";
@@ -40,7 +40,7 @@ export class WorkerFolder implements TableFolder {
   readonly #spareBuffers: Uint8Array[] = [];
   #syncing: Promise<void> | null = null;
 
-  /** `path` is the data directory, or null without persistence. `openMax` named files stay open. */
+  /** `path` is null if the files are temporary. `openMax` named files stay open. */
   constructor(
     readonly path: string | null,
     readonly openMax: number,
@@ -101,7 +101,7 @@ export class WorkerFolder implements TableFolder {
   }
 
   #openNamed(fileName: string): Descriptor {
-    if (this.path === null) throw unreadableFile(fileName, "it does not exist");
+    if (this.path === null) throw unreadableFile(fileName, NO_SUCH_FILE);
     if (this.#descriptors.size >= this.openMax) {
       this.#close(this.#descriptors.keys().next().value!);
     }
@@ -109,7 +109,7 @@ export class WorkerFolder implements TableFolder {
       return new Descriptor(fileName, `${this.path}/${fileName}`, true);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      throw unreadableFile(fileName, code === "ENOENT" ? "it does not exist" : message);
+      throw unreadableFile(fileName, code === "ENOENT" ? NO_SUCH_FILE : message);
     }
   }
 

@@ -6,11 +6,11 @@ import { group, type MetricGroup } from "./metric_group.ts";
 export const TABLE_GROUPS: readonly MetricGroup[] = [
   group({ items: (s) => s.services.metrics.tables.read(), labels: { table: (it) => it.name, db: (it) => it.database }, rows: [
     { help: "The number of the table's served version.", read: (it) => it.version, prometheus: "mayfly_table_served_version" },
-    { help: "Time since the served version was loaded. A server or primary reports up to 1,024 tables.",
+    { help: "Time since the served version was loaded. A server or node reports up to 1,024 tables.",
       read: (it, s) => it.loadedAtMs === null ? null : Math.max(0, Math.floor((toWallMs(s.nowMs) - it.loadedAtMs) / 1000)),
       prometheus: "mayfly_table_age_seconds" },
     { help: "The age at which the table is stale, if it has one.", read: (it) => it.maxAgeS, prometheus: "mayfly_table_max_age_seconds" },
-    { help: "Rows of the served version. In a cluster, an erasure shows after the next check of the pages.",
+    { help: "Rows of the served version.",
       read: (it) => it.rowCount, prometheus: "mayfly_table_rows" },
     { help: "Size of the served version.", read: (it) => it.bytes, prometheus: "mayfly_table_bytes" },
     { help: "Size of the files of all kept versions.", read: (it) => it.diskBytes, prometheus: "mayfly_table_disk_bytes" },

@@ -19,6 +19,7 @@ import { restoreStreams } from "../../support/servers/stream_archive.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 import { UpgradeLoad } from "../../support/servers/upgrade_load.ts";
 
+const RELEASE_0_11_0 = "71365925";
 const NEEDS = needsAll(needs("nats-server"), needsCommit(PREVIOUS_COMMIT));
 const NUMBERS = Array.from({ length: 20 }, (_, n) => n);
 const SETUP = [
@@ -113,7 +114,7 @@ Deno.test(
   },
 );
 
-Deno.test("a cluster at level 5 is upgraded under load, and can go back", NEEDS, async () => {
+Deno.test("a cluster at level 6 is upgraded under load, and can go back", NEEDS, async () => {
   await using cluster = await NodeGroup.start();
   await restoreStreams(cluster.urls, `${ROOT}tests/fixtures/release-0.10.0-jetstream.json.gz`);
   const released = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
@@ -127,7 +128,7 @@ Deno.test("a cluster at level 5 is upgraded under load, and can go back", NEEDS,
   for (const [group, [primary, replica]] of pairs.entries()) {
     cluster.mainPath = null;
     const upgraded = await cluster.add(...flagsOf(group));
-    await untilLevel(upgraded, 5);
+    await untilLevel(upgraded, 6);
     await load.progress(40);
     // An upgraded primary raises the level, with a replica of the previous release behind it.
     await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
@@ -175,7 +176,7 @@ Deno.test(
     await cluster.stop(old);
     await untilLevel(upgraded, PREVIOUS_FORMAT_LEVEL);
     const load = ["load", "users", nightFile(folder, 1, 500), ...BY_ID];
-    assert.match(await table(1, upgraded, ...load), /set-format 7/);
+    assert.match(await table(1, upgraded, ...load), /set-format 8/);
     assert.equal((await setFormat(upgraded)).error, "");
     await table(0, upgraded, ...load);
     assert.equal(await nightOf(upgraded, 500), 1);
@@ -185,12 +186,12 @@ Deno.test(
     const joined = await runMayfly(["serve", ...flags, "--data-dir", `${folder.path}/old`], {
       mainPath: released,
     });
-    assert.deepEqual([joined.code, /format level 7, which needs/.test(joined.stderr)], [1, true]);
+    assert.deepEqual([joined.code, /format level 8, which needs/.test(joined.stderr)], [1, true]);
     cluster.mainPath = released;
     const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
     await untilReply(upgraded, new RegExp(`:${second.port}`), "CLUSTER", "NODES");
     const refusal = await ask(upgraded, "CLUSTER", "GIVE", "2", "0-99");
-    assert.match(`${refusal}`, new RegExp(`level 7 needs a newer release on .*:${second.port}`));
+    assert.match(`${refusal}`, new RegExp(`level 8 needs a newer release on .*:${second.port}`));
 
     // The way back leads through an export.
     await table(0, upgraded, "drop", "users");
@@ -202,8 +203,8 @@ Deno.test(
   },
 );
 
-Deno.test("a server goes back to the previous release once its tables are dropped", {
-  ...needsCommit(PREVIOUS_COMMIT),
+Deno.test("a server goes back to 0.11.0 once its tables are dropped", {
+  ...needsCommit(RELEASE_0_11_0),
 }, async () => {
   using data = new DataDirectory();
   using folder = new DataDirectory();
@@ -215,7 +216,7 @@ Deno.test("a server goes back to the previous release once its tables are droppe
     await ask(server, "SAVE");
     await table(0, server, "drop", "users");
   }
-  const mainPath = extractCommit(PREVIOUS_COMMIT, folder.path);
+  const mainPath = extractCommit(RELEASE_0_11_0, folder.path);
   await using back = await startServer({ flags, mainPath });
   assert.deepEqual(await ask(back, "KEYS", "*"), ["kept"]);
 });

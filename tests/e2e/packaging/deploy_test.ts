@@ -173,10 +173,14 @@ Deno.test("cluster.yaml has three groups of two nodes that peers and clients can
     assert.equal(environment.MAYFLY_CLUSTER, urls);
     assert.equal(environment.MAYFLY_CLUSTER_ANNOUNCE, `127.0.0.1:${environment.MAYFLY_PORT}`);
     assert.equal(network_mode, "service:network");
+    assert.match(environment.MAYFLY_TABLE_DISK_LIMIT, /gb/);
   }
-  assert.deepEqual(servers.flatMap(({ volumes }) => volumes), [
-    ...Object.keys(volumes).map((name) => `${name}:/data`),
-  ]);
+  assert.deepEqual(
+    [...servers, ...nodes.map(([, node]) => node)].flatMap(({ volumes }) => volumes),
+    [
+      ...Object.keys(volumes).map((name) => `${name}:/data`),
+    ],
+  );
   for (const { environment } of servers) {
     assert.ok(configs.nats.content.includes(`nats://127.0.0.1:${environment.ROUTES_PORT}`));
   }

@@ -107,3 +107,12 @@ Deno.test("the Kubernetes volumes hold the disk cache's file and the tables", ()
   const { storage } = stateful.spec.volumeClaimTemplates[0].spec.resources.requests;
   assert.ok(fileBytes + walBytes + tableBytes(stateful) < bytes(storage));
 });
+
+Deno.test("the volume of a cluster's node holds its tables and a temporary snapshot", () => {
+  const [nodes] = manifestsOf("cluster").filter(({ kind }) => kind === "StatefulSet");
+  const { env, resources } = podOf([nodes]).containers[0];
+  const limit = env.find(({ name }: { name: string }) => name === "MAYFLY_TABLE_DISK_LIMIT").value;
+  const { storage } = nodes.spec.volumeClaimTemplates[0].spec.resources.requests;
+  const neededBytes = parseMemorySize(limit)! + 4 * parseMemorySize(resources.limits.memory)!;
+  assert.ok(neededBytes < parseMemorySize(storage)!);
+});

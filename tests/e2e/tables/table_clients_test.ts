@@ -1,7 +1,7 @@
 // suite: long
-// The cluster clients of redis-py, ioredis and Jedis spread a table's reads, and outlast a failover.
+// The cluster clients of redis-py, ioredis and Jedis route a table's reads by its name, and outlast a failover.
 import assert from "node:assert/strict";
-import { Cluster } from "ioredis";
+import { Cluster, Command } from "ioredis";
 import { LineClient } from "../../support/clients/cluster_clients.ts";
 import { buildJava } from "../../support/clients/java_programs.ts";
 import { BY_ID, nightFile, table } from "../../support/data/versioned_tables.ts";
@@ -16,7 +16,7 @@ const PROGRAMS = needsAll(
   needs("nats-server"),
   needsPythonModule("pyarrow"),
 );
-const READS = 150;
+const READS = 3000;
 const CALL = ["users", "COLUMNS", 1, "night", "FP32", "IDS", 1, 2, 3];
 const PYTHON_READS = `
 import sys
@@ -27,11 +27,11 @@ from redis.retry import Retry
 r = RedisCluster("127.0.0.1", int(sys.argv[1]), retry=Retry(ConstantBackoff(0.2), 100))
 for line in sys.stdin:
     for _ in range(int(line)):
-        reply = r.execute_command("TABLE.GET", *${JSON.stringify(CALL)}, target_nodes=r.RANDOM)
+        reply = r.execute_command("TABLE.GET", *${JSON.stringify(CALL)})
     print(reply[2], flush=True)
 `;
 
-Deno.test("cluster clients spread their reads, and outlast a failover", PROGRAMS, async (test) => {
+Deno.test("cluster clients route by the name, and outlast a failover", PROGRAMS, async (test) => {
   using folder = new DataDirectory();
   const [java, ...javaArgs] = await buildJava(folder.path, "TableReads");
   await using cluster = await NodeGroup.start();
@@ -50,20 +50,27 @@ Deno.test("cluster clients spread their reads, and outlast a failover", PROGRAMS
     "redis-py": () => python.ask(`${READS}`),
     Jedis: () => jedis.ask(`${READS}`),
     ioredis: async () => {
-      for (let i = 1; i < READS; i++) await ioredis.callBuffer("TABLE.GET", ...CALL);
-      return (await ioredis.callBuffer("TABLE.GET", ...CALL) as unknown[])[2];
+      const read = (): unknown =>
+        ioredis.sendCommand(
+          Object.assign(new Command("TABLE.GET", CALL), { getKeys: () => ["users"] }),
+        );
+      for (let i = 1; i < READS; i++) await read();
+      return (await read() as unknown[])[2];
     },
   };
   for (const [name, read] of Object.entries(clients)) {
-    await test.step(`${name} asks each primary`, async () => {
-      for (const node of primaries) await ask(node, "CONFIG", "RESETSTAT");
+    await test.step(`${name} asks only the table's primary`, async () => {
+      const forwardedBefore = await cluster.nats.messageCount();
+      await ask(primaries[0], "CONFIG", "RESETSTAT");
       assert.equal(Number(await read()), 1);
-      for (const node of primaries) {
-        assert.match(
-          `${await ask(node, "INFO", "commandstats")}`,
-          /cmdstat_table\.get:calls=[1-9]/,
-        );
-      }
+      assert.match(
+        `${await ask(primaries[0], "INFO", "commandstats")}`,
+        new RegExp(`cmdstat_table.get:calls=${READS},`),
+      );
+      assert.ok(
+        await cluster.nats.messageCount() - forwardedBefore < READS,
+        "no read crosses NATS",
+      );
     });
   }
   await test.step("no read fails while the manifest's primary is replaced", async () => {

@@ -1,10 +1,7 @@
 // suite: long
-// Backups, exports and imports of a cluster hold whole tables, or fail.
+// Backups, exports and imports of a cluster hold whole tables.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { slotOf } from "../../../src/bytes/slots.ts";
-import { ServerBackup } from "../../../src/cli/transfer/server_backup.ts";
-import { connect, plain } from "../../support/clients/resp_client.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { imports } from "../../support/data/parquet_files.ts";
 import {
@@ -12,17 +9,17 @@ import {
   nightFile,
   nightOf,
   table,
+  tableFilesIn,
   tableKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
+import { tableFolderOf, untilFiles } from "../../support/servers/table_cluster.ts";
 import { runHere, type ToolRun } from "../../support/servers/tool_run.ts";
 
 const ROW_COUNT = 6000;
-const PARTIAL = /copy of the table .*(?:lacks|of no version)/;
-const NO_TABLE = /no such table/;
 
 function run(server: RunningServer, ...args: string[]): Promise<ToolRun> {
   return runHere(...args, "-p", `${server.port}`);
@@ -63,40 +60,7 @@ async function expectWhole(server: RunningServer, night: number): Promise<void> 
   assert.equal(await nightOf(server, ROW_COUNT), night);
 }
 
-/** Returns the strings in a group's backup. A server on it would take its part of a table for a damaged one. */
-async function stringsOfGroup(path: string): Promise<Map<string, string | Uint8Array>> {
-  const { stdout } = await runMayfly(["wal", "dump", path]);
-  const strings = new Map<string, string | Uint8Array>();
-  for (const line of stdout.split("\n").filter(Boolean)) {
-    const { effect, key, value } = JSON.parse(line);
-    if (effect === "remove") strings.delete(key);
-    if (effect === "put") {
-      strings.set(key, value.base64 ? Uint8Array.fromBase64(value.base64) : value);
-    }
-  }
-  return strings;
-}
-
-/** Runs a tool that reads the groups in turn, and changes the table after the first one's file. */
-async function betweenGroups<Result>(
-  change: () => Promise<unknown>,
-  tool: () => Promise<Result>,
-): Promise<Result> {
-  const { receive } = ServerBackup;
-  ServerBackup.receive = async (...args: Parameters<typeof receive>): Promise<ServerBackup> => {
-    ServerBackup.receive = receive;
-    const backup = await receive.apply(ServerBackup, args);
-    await change();
-    return backup;
-  };
-  try {
-    return await tool();
-  } finally {
-    ServerBackup.receive = receive;
-  }
-}
-
-Deno.test("copies of a cluster have whole tables, or fail", needs("nats-server"), async (test) => {
+Deno.test("copies of a cluster have whole tables", needs("nats-server"), async (test) => {
   using folder = new DataDirectory();
   await using cluster = await NodeGroup.start();
   await using server = await startServer();
@@ -106,7 +70,6 @@ Deno.test("copies of a cluster have whole tables, or fail", needs("nats-server")
   const file = `${folder.path}/all.rdb`;
   await load(source, folder, 1);
   await load(source, folder, 2);
-  for (const node of nodes) assert.ok((await tableKeys(node)).length > 4);
 
   await test.step("a backup restores both versions", async () => {
     assert.equal((await run(source, "cluster", "backup", `${folder.path}/backup`)).error, "");
@@ -114,11 +77,13 @@ Deno.test("copies of a cluster have whole tables, or fail", needs("nats-server")
     await expectWhole(restored[1], 2);
     await table(0, restored[0], "rollback", "users");
     await expectWhole(restored[0], 1);
+    await untilFiles(cluster, 2, [restored[1]], restored[1], "restored");
 
     // The same cluster then takes an export in place of its table.
     await table(0, restored[0], "drop", "users");
     assert.equal((await run(source, "export", file)).error, "");
     await imports(0, restored[0], file);
+    await imports(0, restored[0], file, "--verify");
     await expectWhole(restored[1], 2);
     for (const node of restored) await cluster.kill(node);
   });
@@ -133,104 +98,52 @@ Deno.test("copies of a cluster have whole tables, or fail", needs("nats-server")
     }
   });
 
-  await test.step("a switch or an erasure between two groups leaves a whole table", async () => {
-    const change = async (): Promise<void> => {
-      await table(0, source, "rollback", "users");
-      const owner = nodes[slotOf(new TextEncoder().encode("users")) >> 13];
-      const erased = Array.from({ length: 100 }, (_, i) => `${ROW_COUNT - 1 - i}`);
-      assert.equal(await ask(owner, "TABLE.ERASE", "users", "IDS", ...erased), 100);
-    };
-    await betweenGroups(change, () => imports(0, server, address));
-    await table(0, server, "status", "users");
-    assert.ok([1, 2].includes(await nightOf(server, ROW_COUNT - 100)));
-    await table(0, server, "drop", "users");
-  });
-
-  await test.step("a load or a drop between two groups fails the copy", async () => {
-    await load(server, folder, 9);
-    const changes = [
-      () => load(source, folder, 3, "--keep", "1"),
-      () => table(0, source, "drop", "users"),
-    ];
-    const kept = Deno.readFileSync(file);
-    for (const change of changes) {
-      assert.match((await betweenGroups(change, () => run(source, "export", file))).error, PARTIAL);
-      assert.deepEqual(Deno.readFileSync(file), kept);
-      await load(source, folder, 4);
-      assert.match(
-        await betweenGroups(change, () => imports(1, server, address, "--replace")),
-        PARTIAL,
-      );
-      assert.equal(await nightOf(server, ROW_COUNT), 9);
-    }
-  });
-
-  await test.step("a backup that lacks a page fails, and leaves nothing", async () => {
-    await load(source, folder, 5);
-    await ask(nodes[1], "DEL", (await tableKeys(nodes[1])).find((key) => !key.endsWith("}"))!);
-    assert.match((await run(source, "cluster", "backup", `${folder.path}/torn`)).error, PARTIAL);
-    assert.ok(!existsSync(`${folder.path}/torn/group-1`));
-  });
-
-  await test.step("one node's export may have a part, which an import does not serve", async () => {
-    await ask(server, "FLUSHALL");
-    for (const node of nodes) {
-      assert.equal((await run(node, "export", file, "--node-only")).error, "");
-      assert.match(await imports(1, server, file), PARTIAL);
-    }
-    assert.match(`${await ask(server, "TABLE.INFO", "users")}`, NO_TABLE);
-  });
-});
-
-Deno.test("backups during loads and drops restore whole tables", needs("nats-server"), async () => {
-  using folder = new DataDirectory();
-  await using cluster = await NodeGroup.start();
-  const [source] = await twoGroups(cluster, "source");
-  await load(source, folder, 1);
-  let isChanging = true;
-  const changes = (async (): Promise<void> => {
-    for (let night = 2; night < 8; night++) {
-      if (night % 3 === 0) await table(0, source, "drop", "users");
-      await load(source, folder, night, "--keep", "1", "--rate", "6000");
-    }
-  })().finally(() => {
-    isChanging = false;
-  });
-  const backups: string[] = [];
-  for (let i = 0; isChanging && i < 12; i++) {
-    const { error } = await run(source, "cluster", "backup", `${folder.path}/${i}`);
-    if (error === "") backups.push(`${folder.path}/${i}`);
-    else assert.match(error, PARTIAL);
-  }
-  await changes;
-  await using server = await startServer();
-  for (const backup of backups) {
-    // A server that has the keys of both groups reads the table as the restored cluster would.
-    const parts = await Promise.all(
-      [1, 2].map((group) => stringsOfGroup(`${backup}/group-${group}`)),
+  await test.step("a group's backup is a standalone server's directory with whole tables", async () => {
+    assert.equal((await run(source, "cluster", "backup", `${folder.path}/second`)).error, "");
+    assert.deepEqual(tableFilesIn({ path: `${folder.path}/second/group-1` }), []);
+    assert.match(
+      (await runHere("wal", "verify", `${folder.path}/second/group-2`)).stdout,
+      /version 2 of the table 'users'.*intact/,
     );
-    using client = await connect(server.port);
-    const strings = parts.flatMap((part) => [...part]).map((pair) => ["SET", ...pair]);
-    const transaction = [["MULTI"], ["FLUSHALL"], ...strings, ["TABLE.INFO", "users"], ["EXEC"]];
-    const replies = await client.pipeline(transaction);
-    assert.doesNotMatch(`${plain(replies.at(-1)!)}`, /bad_pages,[1-9]|missing/);
-  }
+    await using own = await startServer({
+      flags: ["--persistence", "on", "--data-dir", `${folder.path}/second/group-2`],
+    });
+    await expectWhole(own, 2);
+  });
+
+  await test.step("a backup of a damaged file fails, and leaves nothing", async () => {
+    const { path } = tableFolderOf(cluster, nodes[1]);
+    using file = Deno.openSync(`${path}/${tableFilesIn({ path })[0]}`, { write: true });
+    file.writeSync(new Uint8Array(64));
+    assert.match((await run(source, "cluster", "backup", `${folder.path}/torn`)).error, /damaged/);
+    assert.ok(!existsSync(`${folder.path}/torn/group-2`));
+  });
 });
 
 Deno.test(
-  "an import serves no table that a cluster has not taken whole",
+  "backups and exports during loads and drops hold whole tables",
   needs("nats-server"),
   async () => {
     using folder = new DataDirectory();
     await using cluster = await NodeGroup.start();
-    await using source = await startServer();
-    const target = await cluster.primary([await cluster.add()]);
-    await load(source, folder, 2);
-    await load(target, folder, 1);
-    await ask(target, "ACL", "SETUSER", "default", "resetkeys", "~*[^1]");
-    const text = await imports(1, target, `redis://127.0.0.1:${source.port}`, "--replace");
-    assert.match(text, /keys of the table were skipped, so it is not served/);
-    await expectWhole(target, 1);
+    await using server = await startServer();
+    const [source] = await twoGroups(cluster, "source");
+    await load(source, folder, 1);
+    let isChanging = true;
+    const changes = (async (): Promise<void> => {
+      for (let night = 2; night < 8; night++) {
+        if (night % 3 === 0) await table(0, source, "drop", "users");
+        await load(source, folder, night, "--keep", "1", "--rate", "12000");
+      }
+    })().finally(() => {
+      isChanging = false;
+    });
+    for (let i = 0; isChanging; i++) {
+      assert.equal((await run(source, "cluster", "backup", `${folder.path}/${i}`)).error, "");
+      assert.equal((await runHere("wal", "verify", `${folder.path}/${i}/group-2`)).error, "");
+      await imports(0, server, `redis://127.0.0.1:${source.port}`, "--replace");
+    }
+    await changes;
   },
 );
 
@@ -247,9 +160,9 @@ Deno.test(
     copyFixture("backup-0.4.0", backup.path);
     const target = await cluster.primary([await cluster.add("--data-dir", backup.path)]);
     const address = `redis://127.0.0.1:${source.port}`;
-    assert.match(await imports(1, target, address), /tables need format level 7.*set-format 7/);
+    assert.match(await imports(1, target, address), /tables need the format level 8.*set-format 8/);
     assert.deepEqual([await tableKeys(target), await ask(target, "GET", "plain")], [[], "1"]);
-    assert.equal((await run(target, "cluster", "set-format", "7")).error, "");
+    assert.equal((await run(target, "cluster", "set-format", "8")).error, "");
     await imports(0, target, address);
     await expectWhole(target, 1);
   },

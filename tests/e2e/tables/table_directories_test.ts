@@ -2,8 +2,7 @@
 // Copies of a data directory with tables: the manual's `cp`, the WAL's tools, and a cluster's seed.
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
-import { imports } from "../../support/data/parquet_files.ts";
-import { expectNight, exports, manifestOf } from "../../support/data/stored_tables.ts";
+import { expectNight, manifestOf } from "../../support/data/stored_tables.ts";
 import {
   BY_ID,
   nightFile,
@@ -17,12 +16,8 @@ import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup } from "../../support/servers/node_group.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
-import {
-  freePort,
-  runMayfly,
-  type RunningServer,
-  startServer,
-} from "../../support/servers/server.ts";
+import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import { untilFiles } from "../../support/servers/table_cluster.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
 const ROW_COUNT = 2000;
@@ -179,35 +174,24 @@ Deno.test("wal dump and load say that the tables' files must be copied", async (
 });
 
 Deno.test(
-  "a cluster refuses a directory with tables' files, and takes their export",
+  "a standalone server's tables come along into a cluster",
   needs("nats-server"),
   async () => {
     using data = new DataDirectory();
     using folder = new DataDirectory();
     await using cluster = await NodeGroup.start();
     const fileNames = await fill(data);
-    const refused = await runMayfly(
-      [
-        "serve",
-        "--port",
-        `${freePort()}`,
-        "--http-port",
-        "off",
-        "--data-dir",
-        data.path,
-        "--cluster",
-        cluster.urls,
-      ],
-    );
-    assert.equal(refused.code, 1);
-    assert.match(refused.stderr, /has the files of tables.* run mayfly export/);
+    const node = await cluster.primary([await cluster.add("--data-dir", data.path)]);
+    const replica = await cluster.add();
+    for (const each of [node, replica]) await expectNight(each, ["users", 2], 2, ROW_COUNT);
+    await untilFiles(cluster, 1, [node, replica], node);
+    await table(0, node, "load", "users", nightFile(folder, 3, ROW_COUNT), ...BY_ID, "--keep", "1");
+    await untilFiles(cluster, 1, [node, replica], node);
+    await cluster.kill(node);
+
+    // Like its WAL, the files of the standalone server stay as they were.
     assert.deepEqual(tableFilesIn(data), fileNames.toSorted());
     await using server = await start(data);
-    await load(server, folder, 3);
-    await exports(0, server, `${folder.path}/dump.rdb`);
-    const node = await cluster.primary([await cluster.add()]);
-    await imports(0, node, `${folder.path}/dump.rdb`);
-    for (const n of [1, 2, 3]) await expectNight(node, ["users", n], n, ROW_COUNT);
-    await imports(0, node, `redis://127.0.0.1:${server.port}`, "--verify");
+    assert.equal(await nightOf(server, ROW_COUNT), 2);
   },
 );

@@ -5,14 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { slotOf } from "../../../src/bytes/slots.ts";
 import { CLAIM_MS } from "../../../src/tables/manifest.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import {
-  BY_ID,
-  nightFile,
-  nightOf,
-  table,
-  tableFilesIn,
-  tableKeys,
-} from "../../support/data/versioned_tables.ts";
+import { BY_ID, nightFile, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -48,12 +41,6 @@ function untilFigures(
 
 function load(server: RunningServer, path: string, ...flags: string[]): Promise<string> {
   return table(0, server, "load", "users", path, ...BY_ID, ...flags);
-}
-
-async function checkCount(server: RunningServer): Promise<number> {
-  const stats = `${await ask(server, "INFO", "commandstats")}`;
-  assert.doesNotMatch(stats, /cmdstat_table\.list/);
-  return Number(/cmdstat_table\.info:calls=(\d+)/.exec(stats)?.[1] ?? 0);
 }
 
 Deno.test("the metrics follow a table from its load to its drop", async () => {
@@ -108,14 +95,16 @@ Deno.test("damage and an abandoned load show, and scrapes check no pages", async
   await untilFigures(server, { ...NONE, damaged: 0, load_abandoned: 0 }, "first");
   clock.advance(CLAIM_MS + 1);
   for (const name of ["users", "first"]) await untilFigures(server, { load_abandoned: 1 }, name);
-  assert.equal(await checkCount(server), 0);
   await ask(server, "TABLE.LOAD", "ABORT", "users", LOAD_ID);
   await untilFigures(server, { load_abandoned: 0 });
 
   Deno.truncateSync(`${data.path}/${tableFilesIn(data)[0]}`, 10);
   clock.advance(10 * MINUTE_MS);
   await untilFigures(server, { served_version: 1, damaged: 1 });
-  assert.equal(await checkCount(server), 1);
+  assert.doesNotMatch(
+    `${await ask(server, "INFO", "commandstats")}`,
+    /cmdstat_table\.(?:list|info)/,
+  );
   await load(server, nightFile(folder, 2, 3000), "--keep", "1", "--force");
   await untilFigures(server, { served_version: 2, damaged: 0 });
   await ask(server, "SET", "mayfly-table:users:{users}", "{");
@@ -186,35 +175,16 @@ Deno.test("the metrics cover other databases, after a restart and after SWAPDB",
   await untilFigures(server, { rows: 500 });
 });
 
-Deno.test("a replica reports a table once it is primary", needs("nats-server"), async () => {
+Deno.test("each node of a table's group reports it", needs("nats-server"), async () => {
   using folder = new DataDirectory();
   await using cluster = await NodeGroup.start();
-  const [primary, replica] = await cluster.addPair();
-  await load(primary, nightFile(folder, 1, 3000));
-  await untilFigures(primary, { served_version: 1, rows: 3000, damaged: 0 });
-  await untilFigures(replica, NONE);
-  await cluster.kill(primary);
-  await untilFigures(replica, { served_version: 1, rows: 3000, damaged: 0 });
-  assert.equal(await nightOf(replica, 3000), 1);
+  const pair = await cluster.addPair();
+  const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
+  await load(pair[0], nightFile(folder, 1, 3000));
+  for (const node of pair) await untilFigures(node, { served_version: 1, rows: 3000, damaged: 0 });
+  await untilFigures(second, NONE);
+  const slot = slotOf(new TextEncoder().encode("users"));
+  await untilReply(pair[0], /^\+OK/, "CLUSTER", "GIVE", "2", `${slot}`);
+  await untilFigures(second, { served_version: 1, rows: 3000, damaged: 0 });
+  for (const node of pair) await untilFigures(node, NONE);
 });
-
-Deno.test(
-  "the group of a table's manifest reports it, with the damage of all groups",
-  needs("nats-server"),
-  async () => {
-    using folder = new DataDirectory();
-    await using cluster = await NodeGroup.start();
-    const first = await cluster.primary([await cluster.add()]);
-    const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
-    await load(first, nightFile(folder, 1, 6000));
-    await untilFigures(first, { rows: 6000, damaged: 0 });
-    const slot = slotOf(new TextEncoder().encode("users"));
-    await untilReply(first, /^\+OK/, "CLUSTER", "GIVE", "2", `${slot}`);
-    await untilFigures(second, { served_version: 1, rows: 6000, damaged: 0 });
-    await untilFigures(first, NONE);
-
-    await ask(first, "DEL", (await tableKeys(first)).find((key) => !key.endsWith("}"))!);
-    await load(first, nightFile(folder, 2, 6000), "--force");
-    await untilFigures(second, { served_version: 2, rows: 6000, damaged: 1 });
-  },
-);

@@ -122,7 +122,7 @@ Deno.test("a table that is copied key by key is converted only once it is whole"
   await using server = await startServer({ workers: 2 });
   const [first, ...rest] = LARGE_STRINGS;
   await storeStrings(server, rest);
-  await server.untilLogged(/stays in memory as strings .* its page .* is missing/);
+  await server.untilLogged(/cannot be used until it is turned into files: its page .* is missing/);
   assert.equal((await manifestOf(server)).format, 1);
   using folder = new DataDirectory();
   await exports(0, server, `${folder.path}/dump.rdb`);
@@ -132,11 +132,10 @@ Deno.test("a table that is copied key by key is converted only once it is whole"
   await expectNight(server, ["users", 1], 1, ROW_COUNT);
 });
 
-Deno.test("reads and erasures hold while a table is converted", async () => {
+Deno.test("reads and erasures wait while a table is converted", async () => {
   await using server = await startServer({ workers: 2 });
   await storeStrings(server, LARGE_STRINGS);
   let rowCount = ROW_COUNT;
-  // Each erasure makes a running conversion start again.
   while (rowCount > ROW_COUNT - 100) {
     rowCount--;
     assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", `${rowCount}`), 1);
@@ -175,14 +174,17 @@ Deno.test("the conversion survives kill -9, and leaves neither strings nor other
   await expectNight(server, ["users", 2], 2, ROW_COUNT);
 });
 
-Deno.test("without space the strings serve, until the files fit", async () => {
+Deno.test("without space the table's commands say why, until the files fit", async () => {
   using data = new DataDirectory();
   using folder = new DataDirectory();
   await using server = await start(data, "--table-disk-limit", "12mb");
   await table(0, server, "load", "other", nightFile(folder, 9, ROW_COUNT, 200), ...BY_ID);
   await storeStrings(server, LARGE_STRINGS);
-  await server.untilLogged(/'users': it stays in memory as strings .* does not fit on the disk/);
-  assert.equal(await nightOf(server, ROW_COUNT), 2);
+  await server.untilLogged(/'users': it cannot be used until .* does not fit on the disk/);
+  await assert.rejects(
+    nightOf(server, ROW_COUNT),
+    /until it is turned into files: .* does not fit/,
+  );
   assert.equal(await ask(server, "SET", "plain", "1"), "+OK");
   await table(0, server, "drop", "other");
   await untilNoStrings(server);
@@ -199,4 +201,17 @@ Deno.test("a server that is above maxmemory converts its tables", async () => {
   ]);
   await untilNoStrings(server);
   assert.equal(await nightOf(server, 1000), 2);
+});
+
+Deno.test("a table that cannot be converted can be dropped, with its strings", async () => {
+  await using server = await startServer();
+  await storeStrings(server, [...LARGE_STRINGS].slice(1));
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /^-ERR .*its page .* is missing/);
+  const script = ["EVAL", "return redis.call('TABLE.GET', 'users', 'IDS', 1)", "1", "users"];
+  assert.match(
+    `${await ask(server, ...script)}`,
+    /^-TRYAGAIN the table 'users' is being converted/,
+  );
+  assert.equal(await ask(server, "TABLE.DROP", "users"), 1);
+  assert.equal(await ask(server, "DBSIZE"), 0);
 });

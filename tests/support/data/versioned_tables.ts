@@ -63,13 +63,6 @@ export async function tableKeys(server: Server, name = "users"): Promise<string[
   return (await ask(server, "KEYS", `mayfly-table:${name}:*`) as string[]).sort();
 }
 
-/** Returns how many keys the table `users` should have: its manifest, and each version's schema and pages. */
-export async function namedKeyCount(server: Server): Promise<number> {
-  const info = `${await ask(server, "TABLE.INFO", "users")}`;
-  return info.matchAll(/,pages,(\d+),bad_pages,0/g)
-    .reduce((sum, [, pages]) => sum + Number(pages) + 1, 1);
-}
-
 export function untilKeys(server: Server, count: number): Promise<unknown> {
   return until("keys arrive", async () => Number(await ask(server, "DBSIZE")) > count);
 }

@@ -260,7 +260,21 @@ export class LocalNode {
       onUsersLoaded: () => {},
       onPrimary: () => {},
       usage: () =>
-        Promise.resolve({ logBytes: 0, logRecords: 0, logBytesMax: Infinity, freeBytes: Infinity }),
+        Promise.resolve({
+          logBytes: 0,
+          logRecords: 0,
+          logBytesMax: Infinity,
+          freeBytes: Infinity,
+          snapshotsFreeBytes: Infinity,
+        }),
+      tables: {
+        list: () => Promise.resolve({ all: [], complete: [] }),
+        upload: noTables,
+        download: noTables,
+        remove: noTables,
+        removeRemains: () => Promise.resolve(),
+      },
+      offerTables: () => Promise.resolve(true),
       onReady: () => {
         settings.state = ProcessState.READY;
         this.isReady = true;
@@ -302,4 +316,8 @@ export class LocalNode {
   run(...lines: string[]): string {
     return this.path.replies(lines.map((line) => `${line}\r\n`).join(""));
   }
+}
+
+function noTables(): Promise<never> {
+  return Promise.reject(new Error("a local node stores no tables"));
 }

@@ -11,6 +11,8 @@ export const WAIT_MS = 40_000;
 export class NodeGroup implements AsyncDisposable {
   readonly nodes: RunningServer[] = [];
   readonly #directories: string[] = [];
+  /** The data directory of each node, also of those that have ended. */
+  readonly dataDirs = new Map<RunningServer, string>();
 
   /** Replaces the system clock of new nodes. */
   clock: ServerClock | null = null;
@@ -48,6 +50,8 @@ export class NodeGroup implements AsyncDisposable {
       ...port,
     });
     this.nodes.push(node);
+    const hasOwn = flags.includes("--data-dir");
+    this.dataDirs.set(node, hasOwn ? flags[flags.indexOf("--data-dir") + 1] : directory);
     return node;
   }
 

@@ -3,11 +3,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { type Need, needs, needsAll, needsPlatform } from "../needs.ts";
 import { ROOT } from "./serve_task.ts";
 
-/** The release from which a cluster can be upgraded node by node. */
-export const PREVIOUS_COMMIT = "71365925";
-
-/** Release 0.12.0, the last whose standalone server keeps tables in strings. */
-export const STRING_TABLES_COMMIT = "8a1f8a7a";
+/** The release from which a cluster can be upgraded node by node: 0.12.0, which keeps tables in strings. */
+export const PREVIOUS_COMMIT = "8a1f8a7a";
 
 /** Requires a commit, which a shallow clone or an archive lacks. */
 export function needsCommit(commit: string): Need {

@@ -179,6 +179,7 @@ export class SlotNode {
       oldestMs: () => 0,
       clockMs: () => 0,
       bytesPerSlot: () => Infinity,
+      offerTables: () => Promise.resolve(true),
       copy: (slots) => this.#copy(new Set(slotsOf(slots))),
       hold: (slots) => {
         this.#held = new Set(slotsOf(slots));

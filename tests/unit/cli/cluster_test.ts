@@ -77,6 +77,7 @@ Deno.test("reshard() continues when a primary closes its connection or has stepp
     if (subcommand === "GIVE") hasMoved = true, failures.GROUPS = [null];
     const slots = hasMoved ? ["0-16383", ""] : ["0-8191", "8192-16383"];
     if (subcommand === "GROUPS") return slots.map((text, i) => groupOf(i + 1, text));
+    if (subcommand === "TABLES") return [];
     if (subcommand !== "SLOTSTATES") return 0;
     return slots[port - 1] === "" ? [] : [["owned", slots[port - 1], 0, 0]];
   };

@@ -53,7 +53,13 @@ async function compactorWithFullLog(
   ring.setSpace = () => {
     isPolled = true;
   };
-  const usage = { logBytes: 16 * MIB, logRecords: 1, logBytesMax: Infinity, freeBytes: Infinity };
+  const usage = {
+    logBytes: 16 * MIB,
+    logRecords: 1,
+    logBytesMax: Infinity,
+    freeBytes: Infinity,
+    snapshotsFreeBytes: Infinity,
+  };
   const compactor = new LogCompactor({
     ring,
     store: {
@@ -140,6 +146,7 @@ Deno.test("an old change starts a snapshot only if that fits the known limits", 
   assert.equal((await snapshotsByAge({}))[0], 1);
   assert.equal((await snapshotsByAge({ freeBytes: 500 }))[0], 0);
   assert.equal((await snapshotsByAge({ logBytesMax: 400 }))[0], 0);
+  assert.equal((await snapshotsByAge({ snapshotsFreeBytes: 500 }))[0], 0);
 });
 
 Deno.test("a snapshot by age that finds the storage full rejects no writes", async () => {

@@ -124,6 +124,7 @@ Deno.test("every file that uses runtime internals checks the switch, directly or
     "runtime_name.ts",
     "trial_allocation.ts",
     "tls_writes.ts",
+    "sequential_file.ts",
   ];
   for (const name of texts.keys()) {
     assert.ok(asks(name) || usePublicFunctionsOnly.includes(name), name);

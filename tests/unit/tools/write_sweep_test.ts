@@ -5,7 +5,8 @@ import { DATASETS, type Row } from "../../../bench/growth/writes/rows.ts";
 import { COMMANDS } from "../../../src/commands/table.ts";
 
 /** These need the files of tables and their manager, which the sweep's server does not have. */
-const FILE_COMMANDS: RegExp = /^table\.(_files\|.*|load\|(create|write|read|restore))$/;
+const FILE_COMMANDS: RegExp =
+  /^table\.(switch|erase|_files\|.*|load\|(create|write|read|restore|commit))$/;
 
 function commandNameOf({ command }: Row): string {
   const words: string[] = command.toLowerCase().split(" ");

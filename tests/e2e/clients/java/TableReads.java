@@ -15,7 +15,7 @@ class TableReads {
     for (String line; (line = IO.readln()) != null;) {
       Object version = null;
       for (int i = Integer.parseInt(line); i > 0; i--) {
-        var call = new CommandArguments(get).addObjects("users", "COLUMNS", 1, "night", "FP32", "IDS", 1, 2, 3);
+        var call = new CommandArguments(get).key("users").addObjects("COLUMNS", 1, "night", "FP32", "IDS", 1, 2, 3);
         version = ((List<?>) cluster.executeCommand(call)).get(2);
       }
       IO.println(version);

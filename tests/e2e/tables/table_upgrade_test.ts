@@ -1,0 +1,167 @@
+// suite: long
+// A cluster's tables of release 0.12.0, whose pages are spread over its groups, become files.
+import assert from "node:assert/strict";
+import { TABLES_LEVEL } from "../../../src/process/format_levels.ts";
+import { copyFixture } from "../../support/data/fixture_files.ts";
+import { expectNight, untilNoStrings } from "../../support/data/stored_tables.ts";
+import { nightOf, statesOf, table } from "../../support/data/versioned_tables.ts";
+import { needs, needsAll } from "../../support/needs.ts";
+import { DataDirectory } from "../../support/servers/data_directory.ts";
+import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
+import {
+  extractCommit,
+  needsCommit,
+  PREVIOUS_COMMIT,
+} from "../../support/servers/released_source.ts";
+import { ROOT } from "../../support/servers/serve_task.ts";
+import { runMayfly, type RunningServer } from "../../support/servers/server.ts";
+import { restoreStreams } from "../../support/servers/stream_archive.ts";
+import { giveSlots, loadOf, untilFiles } from "../../support/servers/table_cluster.ts";
+import { runHere } from "../../support/servers/tool_run.ts";
+
+const NATS = needs("nats-server");
+const RELEASE = needsAll(NATS, needsCommit(PREVIOUS_COMMIT));
+const ROWS = 600;
+
+function untilLevel(node: RunningServer, level: number): Promise<unknown> {
+  return untilReply(node, new RegExp(`cluster_format_level:${level}\r`), "INFO", "replication");
+}
+
+function startGroups(
+  cluster: NodeGroup,
+  flagsOf: (group: number) => string[] = () => [],
+): Promise<RunningServer[]> {
+  return Promise.all(
+    [1, 2].map(async (group) =>
+      cluster.primary([await cluster.add("--cluster-group", `${group}`, ...flagsOf(group))])
+    ),
+  );
+}
+
+/**
+ * In the fixtures, group 1 has the table `users` with the nights 1 and 2, whose last ten rows are erased,
+ * and `items` with a live column. Group 2 has the slots below 8192.
+ */
+async function expectFixture(cluster: NodeGroup, nodes: readonly RunningServer[]): Promise<void> {
+  for (const node of nodes) {
+    await untilReply(node, /^night,2,/, "TABLE.GET", "users", "IDS", "1");
+    for (const night of [1, 2]) await expectNight(node, ["users", night], night, ROWS - 10, ROWS);
+    await untilReply(
+      node,
+      /^clicks,70,_status,1,clicks,2,_status,1$/,
+      "TABLE.GET",
+      "items",
+      "IDS",
+      "1",
+      "2",
+    );
+    await untilLevel(node, TABLES_LEVEL);
+    await untilNoStrings(node);
+  }
+  assert.deepEqual(await statesOf(nodes[1]), ["1 previous", "2 served"]);
+  await untilFiles(cluster, 1, [nodes[0]], nodes[0]);
+}
+
+for (const fixture of ["tables-0.12.0", "tables-level-8"]) {
+  Deno.test(`a cluster starts on the JetStream data ${fixture}`, NATS, async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    await restoreStreams(cluster.urls, `${ROOT}tests/fixtures/${fixture}-jetstream.json.gz`);
+    const nodes = await startGroups(cluster);
+    await expectFixture(cluster, nodes);
+    await table(0, nodes[1], ...loadOf(folder, 3, ROWS, 8));
+    assert.equal(await nightOf(nodes[1], ROWS), 3);
+  });
+}
+
+Deno.test(
+  "a cluster is restored from a backup of 0.12.0, one group after the other",
+  NATS,
+  async () => {
+    using first = new DataDirectory();
+    using second = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    copyFixture("tables-0.12.0-group-1", first.path);
+    copyFixture("tables-0.12.0-group-2", second.path);
+    const early = await cluster.primary([await cluster.add("--data-dir", first.path)]);
+    // The pages of the other group must not count as lost.
+    assert.match(
+      `${await ask(early, "TABLE.GET", "users", "IDS", "1")}`,
+      /^-TRYAGAIN .*being converted/,
+    );
+    const late = await cluster.primary([
+      await cluster.add("--data-dir", second.path, "--cluster-group", "2"),
+    ]);
+    await expectFixture(cluster, [early, late]);
+  },
+);
+
+Deno.test(
+  "a node does not join 0.12.0 if its group has pages, and changes nothing",
+  RELEASE,
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
+    cluster.mainPath = mainPath;
+    const [first, second] = await startGroups(cluster);
+    await giveSlots(cluster, first, 2, "0-8191");
+    assert.equal(
+      (await runMayfly(["table", ...loadOf(folder, 1, 5000), "-p", `${first.port}`], { mainPath }))
+        .code,
+      0,
+    );
+    await cluster.stop(second);
+    const flags = ["--port", "0", "--http-port", "0", "--workers", "1", "--cluster", cluster.urls];
+    for (const group of ["1", "2"]) {
+      const own = ["--data-dir", `${folder.path}/${group}`, "--cluster-group", group];
+      const { code, stderr } = await runMayfly(["serve", ...flags, ...own]);
+      assert.equal(code, 1, stderr);
+      assert.match(
+        stderr,
+        new RegExp(`tables of 0.12.0, which still runs on .*:${first.port}. Stop all nodes`),
+      );
+    }
+    await cluster.primary([await cluster.add("--cluster-group", "2")]);
+    assert.equal(await nightOf(first, 5000), 1);
+    await untilLevel(first, TABLES_LEVEL - 1);
+  },
+);
+
+Deno.test(
+  "a table that 0.12.0 loads during a rolling upgrade waits for the level",
+  RELEASE,
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
+    cluster.mainPath = mainPath;
+    const old = await cluster.primary([await cluster.add()]);
+    cluster.mainPath = null;
+    const upgraded = await cluster.add();
+    assert.match(await table(1, old, ...loadOf(folder, 1, ROWS)), /use the mayfly of its release/);
+    assert.equal(
+      (await runMayfly(["table", ...loadOf(folder, 1, ROWS), "-p", `${old.port}`], { mainPath }))
+        .code,
+      0,
+    );
+    await untilReply(upgraded, /^night,1,/, "TABLE.GET", "users", "IDS", "1");
+    await cluster.stop(old);
+    await cluster.primary();
+    await assert.rejects(nightOf(upgraded, ROWS), /set-format 8/);
+    const backup = await runHere(
+      "cluster",
+      "backup",
+      `${folder.path}/backup`,
+      "-p",
+      `${upgraded.port}`,
+    );
+    assert.match(backup.error, /'users' has not been turned into files/);
+    assert.equal(
+      (await runHere("cluster", "set-format", `${TABLES_LEVEL}`, "-p", `${upgraded.port}`)).error,
+      "",
+    );
+    await untilReply(upgraded, /^night,1,/, "TABLE.GET", "users", "IDS", "1");
+    await untilNoStrings(upgraded);
+  },
+);
