@@ -37,6 +37,9 @@ Deno.test("stray keys survive a failover and block an import until dropped", OPT
   await using cluster = new LocalCluster();
   const first = cluster.add(1), old = cluster.add(2);
   await until("both are primary", () => isPrimary(first) && isPrimary(old));
+  // A group without slots pauses while it copies the users of the first.
+  await until("it has seen the first", () => old.clusterState.slots.ownerOf(SLOT) === 1);
+  await until("it serves", () => old.run("dbsize") === ":0\r\n");
   assert.equal(first.run("set a owner"), "+OK\r\n");
   await writeUnchecked(old, "set a stray", "set b stray");
   const second = await failOver(cluster, old), { slots } = second.clusterState;
