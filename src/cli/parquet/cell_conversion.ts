@@ -17,6 +17,7 @@ import { hasSign, integerCells, integerOf } from "./integer_cells.ts";
 
 const SECONDS_PER_DAY = 86_400n;
 const DATE64_DIGITS = 3;
+const INT64_MAX: bigint = 2n ** 63n - 1n;
 
 /** A value that a type cannot hold exactly. */
 export class UnfitValue extends Error {
@@ -56,6 +57,8 @@ export function scaledCells(cells: Cells, from: ValueType, to: ValueType): Cells
   const divisor = (digits < 0 ? scale : 1n) * (to.name === "date32" ? SECONDS_PER_DAY : 1n);
   if (factor === divisor) return cells;
   const isSigned = hasSign(cells, from);
+  const narrow = cells.width === 8 && isSigned && divisor === 1n ? multiplied(cells, factor) : null;
+  if (narrow !== null) return narrow;
   const values: bigint[] = [];
   for (let i = 0; i < cells.count; i++) {
     const value = integerOf(cells, i, isSigned);
@@ -64,6 +67,18 @@ export function scaledCells(cells: Cells, from: ValueType, to: ValueType): Cells
     values.push(divisor > 1n ? product / divisor : product);
   }
   return integerCells(values);
+}
+
+/** Returns null unless all products fit an int64. V8 keeps such BigInts in registers. */
+function multiplied({ view, count }: Cells, factor: bigint): Cells | null {
+  const max = INT64_MAX / factor;
+  const products = new BigInt64Array(count);
+  for (let i = 0; i < count; i++) {
+    const value = view.getBigInt64(8 * i, true);
+    if (value > max || value < -max) return null;
+    products[i] = BigInt.asIntN(64, value * factor);
+  }
+  return Cells.sharing(products);
 }
 
 /** Returns the digits after the point of a decimal, or of a time's seconds. */

@@ -3,7 +3,7 @@
 // A first pass measures the stored values, which gives the exact size of each buffer. That may be far more
 // than the values' own, because the parts of a null struct or a null fixed list take room too. The second
 // pass writes each value at its index, and never visits such parts.
-import { copyRow, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
+import { copyExactly, copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { damagedList, ListValue, MapValue } from "../../tables/list_value.ts";
 import { isScalar, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
@@ -232,5 +232,6 @@ export function offsetWordsOf({ form }: ValueType): number {
 /** Changes no bytes after the copy, which may belong to the next buffer. */
 function copyOnly(from: WordBuffer, start: number, end: number, to: WordBuffer, at: number): void {
   if (end - start > SHORT_COPY_BYTES_MAX) to.u8.set(from.u8.subarray(start, end), at);
-  else copyRow(from.view, start, end - start, to.view, at);
+  else if ((end - start & 3) === 0) copyShort(from.view, start, end, to.view, at);
+  else copyExactly(from.view, start, end - start, to.view, at);
 }
