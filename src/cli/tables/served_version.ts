@@ -9,7 +9,7 @@ import { openVersionFile } from "./version_file.ts";
 /** Its counts leave out erased rows. */
 export interface ServedVersion extends Version {
   readonly schema: Schema;
-  readonly sample: KeySample | null;
+  readonly sample: KeySample;
 }
 
 /**

@@ -61,7 +61,7 @@ function* keyDoubts(next: Schema, { schema, rowCount, sample }: ServedVersion): 
   }
   // A key with a date or a timestamp may be new every night.
   const hasTime = schema.keys.some(({ type }) => isTimeKey(type));
-  if (sample === null || hasTime || rowCount < SHARE_ROWS_MIN) return;
+  if (hasTime || rowCount < SHARE_ROWS_MIN) return;
   if (sample.lostShare <= LOST_KEYS_SHARE_MAX) return;
   yield {
     check: "keys",

@@ -31,6 +31,7 @@ import {
   updateAndReply,
   writeManifest,
 } from "./table_changes.ts";
+import { areSettled } from "./table_settling.ts";
 import { checkedFooter } from "./version_check.ts";
 
 const READ_BYTES_MAX = 2 ** 20;
@@ -119,11 +120,12 @@ function* readRange(
   return (reply) => writeValue(reply, bytes);
 }
 
-/** Returns a step that takes no lock. */
-function withoutLock(start: (c: CommandContext, step: Step) => WaitingWork<Finish>): Change {
+/** Returns a step that takes no lock. `start` returns null if the command waits. */
+function withoutLock(start: (c: CommandContext, step: Step) => WaitingWork<Finish> | null): Change {
   return {
     prepare(c: CommandContext): boolean {
-      runInTimeSlices(c, orErrorReply(start(c, stepOf(c))));
+      const work = start(c, stepOf(c));
+      if (work !== null) runInTimeSlices(c, orErrorReply(work));
       return false;
     },
     run(): void {},
@@ -172,6 +174,8 @@ export const FILE_STEPS = {
 
   /** TABLE.LOAD READ name id offset length, where the ID is that of a kept version. */
   read: withoutLock((c, { tables, name, id }) => {
+    // A load would take a file that is on its way for a damaged one, and skip its comparisons.
+    if (!areSettled(c, [name])) return null;
     if (!tables.requireManifest(name).versions.some((version) => version.id === id)) {
       throw new TableError(`the version of the table '${name}' was dropped or rewritten`);
     }

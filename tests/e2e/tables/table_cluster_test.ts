@@ -6,6 +6,7 @@ import { checkLiveTable, loadLiveTable } from "../../support/data/live_columns.t
 import { ids } from "../../support/data/parquet_files.ts";
 import {
   BY_ID,
+  loadColumns,
   nightFile,
   nightOf,
   statesOf,
@@ -91,6 +92,15 @@ Deno.test("a table lives in one of three groups, and any node serves it", NATS, 
       assert.deepEqual(await ask(node, "TABLE.LIST"), ["users"]);
     }
     await table(0, third, "verify", "users", nightFile(folder, 2, ROWS, 60));
+    const others = {
+      id: ids(ROWS, 2 * ROWS),
+      night: new Float32Array(ROWS),
+      text: ids(0, ROWS).map(String),
+    };
+    assert.match(
+      await loadColumns(1, third, folder, others),
+      /lacks about 100 % of the served keys/,
+    );
   });
 
   await test.step("a replica reads its own copy, which is resident", async () => {
