@@ -45,10 +45,12 @@ export interface TableColumn {
   readonly type: ValueType;
   /** The nulls that were loaded. */
   readonly nullCount: number;
-  /** It has cells that are not null, but all are NaN, or lists of only nulls and NaN. */
+  /** It has cells that are not null, but all are NaN, or contain only nulls and NaN. */
   readonly isBlank?: true;
   /** The length of its lists of single values, or of Spark's vectors, if all but the empty have one. */
   readonly length?: number;
+  /** The empty lists beside those of `length`. */
+  readonly emptyCount?: number;
 }
 
 /** Columns that are fields of ordinary hashes. */

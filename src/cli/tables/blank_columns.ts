@@ -1,11 +1,9 @@
-// Finds the columns of floats or lists whose cells are not null, and yet have only NaN and nulls.
+// Finds the columns whose cells are not null, and yet have only NaN and nulls.
 import { ListValue } from "../../tables/list_value.ts";
 import { numberReader } from "../../tables/number_values.ts";
-import { isFloat, type ValueType, widthOf } from "../../tables/value_type.ts";
-import { type Cells, NULL_INDEX } from "../parquet/cells.ts";
+import { isFloat, isScalar, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { NULL_INDEX } from "../parquet/cells.ts";
 import type { Page } from "../parquet/column.ts";
-
-const list = new ListValue();
 
 /** Returns whether one of the cells `[start, end)` of single values is neither null nor NaN. */
 export function hasValue(type: ValueType, page: Page, start: number, end: number): boolean {
@@ -17,11 +15,17 @@ export function hasValue(type: ValueType, page: Page, start: number, end: number
   return false;
 }
 
-/** Returns whether a list that is not null has an element that is neither null nor NaN. */
-export function hasElement(element: ValueType, lists: Cells, index: number): boolean {
-  list.open(lists.view, lists.startOf(index), lists.endOf(index), widthOf(element));
-  for (let i = 0; i < list.count; i++) {
-    if (!list.isNull(i) && isValue(element, lists.view, list.startOf(i))) return true;
+/** Returns whether the value in `[start, end)`, which is not null, has more than nulls and NaN. */
+export function hasContent(type: ValueType, view: DataView, start: number, end: number): boolean {
+  if (isScalar(type)) return isValue(type, view, start);
+  const { name, element, fields } = type;
+  const parts = new ListValue();
+  parts.open(view, start, end, element === undefined ? VARIABLE : widthOf(element));
+  const hasPart = (part: ValueType, i: number): boolean =>
+    !parts.isNull(i) && hasContent(part, view, parts.startOf(i), parts.startOf(i + 1));
+  if (name === "map") return hasPart({ name: "list", element: fields![1].type }, 1);
+  for (let i = 0; i < parts.count; i++) {
+    if (hasPart(element ?? fields![i].type, i)) return true;
   }
   return false;
 }

@@ -11,6 +11,8 @@ const KEYS_WANTED = 4096;
 /** With long rows, the sample ends after this many bytes, once it has an error of 3.5 points. */
 const BYTES_WANTED = 32 * 2 ** 20;
 const KEYS_MIN = 200;
+/** A part of a key's text that begins with a date of ISO 8601. */
+const TIME_PART = /(?:^|, )\d{4}-\d\d-\d\d(?:$|[ ,T])/;
 
 export interface SampledKey {
   readonly words: Int32Array;
@@ -54,9 +56,17 @@ export class KeySample {
     return this.keys.filter(({ isFound }) => !isFound).length / Math.max(1, this.keys.length);
   }
 
+  /** Whether every key has a part that is a date or a time in text, as a partition's is. */
+  get hasTimeAsText(): boolean {
+    return this.keys.every((key) => TIME_PART.test(this.#textOf(key)));
+  }
+
   /** Returns the first key that was not found, for a message. */
   lostKeyText(): string {
-    const { words } = this.keys.find(({ isFound }) => !isFound)!;
+    return this.#textOf(this.keys.find(({ isFound }) => !isFound)!);
+  }
+
+  #textOf({ words }: SampledKey): string {
     return this.layout.keyText(WordBuffer.copyOf(new Uint8Array(words.buffer)), 0);
   }
 }

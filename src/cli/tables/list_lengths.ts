@@ -18,7 +18,7 @@ const vector = new SparkVector();
 export class ListLengths {
   /** Up to two. An empty list does not count, because a matrix takes it for a null. */
   readonly #examples: Example[] = [];
-  #hasEmpty: boolean = false;
+  #emptyCount: number = 0;
   #length: number = 0;
 
   private constructor(readonly column: TableColumn) {}
@@ -39,7 +39,7 @@ export class ListLengths {
     this.#length = type.name === "list"
       ? values.view.getUint32(start, true) % HAS_NULLS
       : vector.open(values.view, start, values.endOf(index), type);
-    this.#hasEmpty ||= this.#length === 0;
+    if (this.#length === 0) this.#emptyCount++;
     return this.#length !== 0 && this.#length !== examples[0]?.length;
   }
 
@@ -49,12 +49,13 @@ export class ListLengths {
 
   /** Returns the column with its length, if it has one. Its lists stay fixed only if all have it. */
   describe(column: TableColumn): TableColumn {
-    const length = this.#examples[0]?.length ?? (this.#hasEmpty ? 0 : NO_VECTOR);
+    const length = this.#examples[0]?.length ?? (this.#emptyCount > 0 ? 0 : NO_VECTOR);
     const hasLength = length !== NO_VECTOR && this.#examples.length < 2;
     const { form, ...plain } = column.type;
-    const isUneven = !hasLength || this.#hasEmpty && length > 0;
-    const type = form === "fixed" && isUneven ? plain : column.type;
-    return { ...column, type, ...hasLength && { length } };
+    const hasGaps = hasLength && length > 0 && this.#emptyCount > 0;
+    const type = form === "fixed" && (!hasLength || hasGaps) ? plain : column.type;
+    const gaps = hasGaps && { emptyCount: this.#emptyCount };
+    return { ...column, type, ...hasLength && { length }, ...gaps };
   }
 
   /** A clause that names a row, if only their lengths keep the values out of a matrix. */

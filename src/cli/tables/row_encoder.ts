@@ -8,7 +8,7 @@ import { Cells } from "../parquet/cells.ts";
 import { ColumnCursor } from "../parquet/column.ts";
 import { shown } from "../rows/key_errors.ts";
 import type { OpenFile } from "../parquet/parquet_dataset.ts";
-import { hasElement, hasValue } from "./blank_columns.ts";
+import { hasContent, hasValue } from "./blank_columns.ts";
 import { setNullBit, writeCells } from "./fixed_cells.ts";
 import type { KeptRows } from "./kept_rows.ts";
 import {
@@ -123,7 +123,7 @@ export class RowEncoder {
   /** Returns the number of nulls. */
   #readTail(tail: TailColumn, cursor: ColumnCursor, count: number): number {
     const { cell, values, lengths } = tail;
-    const { element } = cell.column.type;
+    const { type } = cell.column;
     let isFilled = this.#filled.has(cell);
     values.clear();
     cursor.read(count, values);
@@ -134,7 +134,7 @@ export class RowEncoder {
         nullCount++;
         continue;
       }
-      isFilled ||= element === undefined || hasElement(element, values, row);
+      isFilled ||= hasContent(type, values.view, values.startOf(row), values.endOf(row));
       if (lengths?.isNew(values, row)) lengths.add(this.#keyText(row));
     }
     if (isFilled) this.#filled.add(cell);

@@ -59,10 +59,9 @@ function* keyDoubts(next: Schema, { schema, rowCount, sample }: ServedVersion): 
   if (key !== oldKey) {
     return yield { check: "key-columns", text: `its key is ${key} instead of ${oldKey}` };
   }
+  if (rowCount < SHARE_ROWS_MIN || sample.lostShare <= LOST_KEYS_SHARE_MAX) return;
   // A key with a date or a timestamp may be new every night.
-  const hasTime = schema.keys.some(({ type }) => isTimeKey(type));
-  if (hasTime || rowCount < SHARE_ROWS_MIN) return;
-  if (sample.lostShare <= LOST_KEYS_SHARE_MAX) return;
+  if (schema.keys.some(({ type }) => isTimeKey(type)) || sample.hasTimeAsText) return;
   yield {
     check: "keys",
     text: `it lacks about ${percent(sample.lostShare)} of the served keys`,
@@ -94,12 +93,13 @@ function* columnDoubts(next: NewVersion, served: ServedVersion): Generator<Doubt
       yield { check: "nulls", text: `its column ${name} has only nulls` };
       continue;
     }
-    const share = column.nullCount / next.rowCount;
-    const oldShare = old.nullCount / served.rowCount;
+    const share = gapCountOf(column) / next.rowCount;
+    const oldShare = gapCountOf(old) / served.rowCount;
     if (column.isBlank && !old.isBlank) {
       yield { check: "nulls", text: `its column ${name} has no values but NaN and nulls` };
     } else if (served.rowCount >= SHARE_ROWS_MIN && share > oldShare + NULL_SHARE_RISE_MAX) {
-      const text = `its column ${name} has ${percent(share)} nulls instead of ${percent(oldShare)}`;
+      const gaps = `${percent(share)} nulls${column.emptyCount ? " and empty lists" : ""}`;
+      const text = `its column ${name} has ${gaps} instead of ${percent(oldShare)}`;
       yield { check: "nulls", text };
     }
     if (!holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length) {
@@ -108,6 +108,11 @@ function* columnDoubts(next: NewVersion, served: ServedVersion): Generator<Doubt
       yield { check: "types", text, ...reason && { example: ` (${reason})` } };
     }
   }
+}
+
+/** A matrix takes an empty list beside embeddings for a null. */
+function gapCountOf({ nullCount, emptyCount = 0 }: TableColumn): number {
+  return nullCount + emptyCount;
 }
 
 /** Keys of one form take the same IDs. */

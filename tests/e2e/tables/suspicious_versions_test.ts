@@ -1,7 +1,7 @@
 // suite: long
 // The nights that a load refuses, the ordinary ones that it serves, and `--allow`.
 import assert from "node:assert/strict";
-import { ByteWriter, parquetWriteBuffer } from "hyparquet-writer";
+import { ByteWriter, parquetWriteBuffer, type SchemaElement } from "hyparquet-writer";
 import { writeMetadata } from "hyparquet-writer/src/metadata.js";
 import { parquetMetadata } from "hyparquet/src/metadata.js";
 import {
@@ -80,6 +80,49 @@ Deno.test("keys with a timestamp may all change", async () => {
     const columns = { ...rows(ids(0, 1000)), at: ids(0, 1000).map(() => new Date(night)) };
     await loadColumns(0, server, folder, columns, "--key", "id,at");
   }
+});
+
+Deno.test("keys with a date in text may all change, as a partition's do", async () => {
+  await using server = await startServer();
+  for (const day of ["2027-01-08", "2027-01-09"]) {
+    using folder = new DataDirectory();
+    writeParquet(folder, `day=${day}/part.parquet`, rows(ids(0, 1000)));
+    await table(0, server, "load", "users", folder.path, "--key", "id,day");
+  }
+});
+
+Deno.test("empty embeddings count as nulls, and so do structs and maps without values", async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  const [optional, required] = ["OPTIONAL", "REQUIRED"] as const;
+  const schema: SchemaElement[] = [
+    { name: "root", num_children: 4 },
+    { name: "id", type: "INT64", repetition_type: required },
+    { name: "e", converted_type: "LIST", repetition_type: optional, num_children: 1 },
+    { name: "list", repetition_type: "REPEATED", num_children: 1 },
+    { name: "element", type: "FLOAT", repetition_type: optional },
+    { name: "s", repetition_type: optional, num_children: 1 },
+    { name: "x", type: "DOUBLE", repetition_type: optional },
+    { name: "m", converted_type: "MAP", repetition_type: optional, num_children: 1 },
+    { name: "key_value", repetition_type: "REPEATED", num_children: 2 },
+    { name: "key", type: "BYTE_ARRAY", converted_type: "UTF8", repetition_type: required },
+    { name: "value", type: "DOUBLE", repetition_type: optional },
+  ];
+  const load = (expected: number, emptyCount: number, s: unknown, m: unknown): Promise<string> => {
+    const id = ids(0, 1000);
+    const e = id.map((_, i) => i < emptyCount ? [] : [1, 2]);
+    const columns = { id, e, s: id.map(() => s), m: id.map(() => m) };
+    const path = writeParquet(folder, "users.parquet", columns, { schema });
+    return table(expected, server, "load", "users", path, ...BY_ID);
+  };
+  const one = { x: 1 };
+  await load(0, 100, one, one);
+  assert.match(await load(1, 990, one, one), /"e" has 99 % nulls and empty lists instead of 10 %/);
+  assert.match(await load(1, 100, { x: null }, one), /"s" has no values but NaN and nulls/);
+  assert.match(await load(1, 100, one, {}), /"m" has no values but NaN and nulls/);
+  assert.match(await load(1, 100, one, { x: NaN }), /"m" has no values but NaN and nulls/);
+  await load(0, 590, one, one);
+  await load(0, 990, one, one);
 });
 
 Deno.test("erased rows count neither as lost rows nor as lost keys", async () => {
