@@ -1,6 +1,7 @@
 // Moves files to and from a JetStream stream in chunks, which travel on a connection of their own.
 // Each upload has its own subject.
 import { crc32 } from "node:zlib";
+import { freeMessage } from "../../bytes/mapped_bytes.ts";
 import { Backoff } from "../../runtime/backoff.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import type { GivesWay } from "../migration/group_snapshots.ts";
@@ -62,7 +63,7 @@ export class ChunkStream {
     }, NEVER);
   }
 
-  /** Passes each chunk to `take`, and resumes after an interruption. Returns false if chunks are missing. */
+  /** Lends each chunk to `take`, and resumes after an interruption. Returns false if chunks are missing. */
   async download(
     subject: string,
     { first, pieces }: ChunkRange,
@@ -83,6 +84,7 @@ export class ChunkStream {
             const record = await consumer.next();
             if (record === null) break;
             await take(record.bytes, index);
+            freeMessage(record.bytes);
             from = record.sequence + 1;
             failures = 0;
           }

@@ -21,7 +21,10 @@ export interface ConsumerListener {
 
 export interface ConsumerOptions extends StreamNames {
   readonly from: number;
-  /** A transfer ends when the server has nothing more, and asks for more only once it has read all. */
+  /**
+   * A transfer ends when the server has nothing more, and asks for more only once it has read all. Its
+   * records may wait until they are in the old generation, so each has its own buffer, for the reader to free.
+   */
   readonly isTransfer?: boolean;
 }
 
@@ -126,7 +129,8 @@ export class StreamConsumer implements LogReader {
     this.#delivered = delivered;
     noteReceived(message.data.length);
     this.#listener?.onRecord();
-    const record = { sequence, bytes: message.data };
+    const bytes = this.#options.isTransfer === true ? new Uint8Array(message.data) : message.data;
+    const record = { sequence, bytes };
     if (this.#waiting === null) this.#records.push(record);
     else {
       const response = this.#waiting;

@@ -1,22 +1,22 @@
 // Stores the files of a shard group's tables in the stream of its snapshots.
 //
-//   <subject>.table.<id>.<attempt>.<count>   a file's chunks in order, and then its CRC-32 as text
+//   <subject>.table.<id>.<attempt>.<count>   a file's chunks in order, and then its `Seal` as JSON
 //
-// A copy is complete if its subject has as many messages as it says.
+// A copy is complete if its subject has as many messages as it says. NATS keeps the bytes of deleted messages
+// while they share a file with others, and these may be erased rows. So the chunks are encrypted, and the
+// seal with their key is overwritten when the copy is deleted.
+import { type Cipheriv, createCipheriv } from "node:crypto";
 import { crc32 } from "node:zlib";
+import type { StoredMsg } from "@nats-io/jetstream";
 import type { StoredTables } from "../../process/cluster_requests.ts";
 import { sleep } from "../../runtime/sleep.ts";
+import { decodeJson, encodeJson } from "../bigint_json.ts";
 import type { GivesWay, GroupTables } from "../migration/group_snapshots.ts";
-import {
-  type ChunkSource,
-  type ChunkStream,
-  PUBLISH_TIMEOUT_MS,
-  RETRY_MS,
-  UPLOAD_ATTEMPTS,
-} from "./chunk_stream.ts";
+import { type ChunkStream, PUBLISH_TIMEOUT_MS, RETRY_MS, UPLOAD_ATTEMPTS } from "./chunk_stream.ts";
 import { messageOf } from "./error_log.ts";
 import { isFull, publish } from "./jetstream_api.ts";
 
+const KEY_BYTES = 16;
 const ALWAYS: GivesWay = () => true;
 
 /** A file that is read or written from its start, without blocking the thread. */
@@ -37,6 +37,13 @@ export interface TableChunksOptions {
   readonly group: number;
   placeOf(group: number): TablePlace;
   open(path: string, mode: "read" | "write"): SequentialFile;
+}
+
+interface Seal {
+  /** The CRC-32 of the encrypted chunks. */
+  readonly checksum: number;
+  /** The key for AES-128 in counter mode, in hexadecimal digits. */
+  readonly key: string;
 }
 
 interface Copy {
@@ -68,9 +75,8 @@ export class TableChunks implements GroupTables {
     for (let attempt = 1; !await this.#keepOneCopy(id); attempt++) {
       if (attempt > UPLOAD_ATTEMPTS) throw new Error("another node deleted the upload");
       using file = this.#options.open(path, "read");
-      const source = { bytes: file.bytes, read: (into: Uint8Array) => file.read(into) };
       try {
-        await this.#uploadCopy(id, source);
+        await this.#uploadCopy(id, file);
       } catch (error) {
         if (isFull(error)) throw new Error(`JetStream is full: ${messageOf(error)}`);
         if (attempt === UPLOAD_ATTEMPTS) throw error;
@@ -86,29 +92,31 @@ export class TableChunks implements GroupTables {
     const lacking = new Error(`the stream ${place.chunks.stream} does not have it`);
     if (copy === undefined) throw lacking;
     const { subject, pieces } = copy;
+    const message = await lastMessageOf(place, subject);
+    if (message === null) throw lacking;
+    const seal = decodeJson<Seal>(message.data);
+    const cipher = cipherOf(seal.key);
     using file = this.#options.open(path, "write");
     let checksum = 0;
     let bytes = 0;
-    let isIntact = false;
     const take = async (chunk: Uint8Array, index: number): Promise<void> => {
-      if (index === pieces - 1) {
-        isIntact = new TextDecoder().decode(chunk) === `${checksum}`;
-        return;
-      }
+      if (index === pieces - 1) return;
       checksum = crc32(chunk, checksum);
       bytes += chunk.length;
+      chunk.set(cipher.update(chunk));
       if (bytes <= file.bytes) await file.write(chunk);
     };
     if (!await place.chunks.download(subject, { first: 1, pieces }, take, ALWAYS)) throw lacking;
-    if (isIntact && bytes === file.bytes) return;
+    if (checksum === seal.checksum && bytes === file.bytes) return;
     // A node that has the file then uploads it again.
-    await place.chunks.discard(subject);
+    await deleteCopy(place, copy);
     throw new Error(`its copy in the stream ${place.chunks.stream} was corrupt`);
   }
 
   async remove(ids: readonly string[]): Promise<void> {
-    const { chunks, subject } = this.#own;
-    for (const id of ids) await chunks.purge(`${subject}.${id}.>`);
+    for (const id of ids) {
+      for (const copy of await copiesIn(this.#own, id)) await deleteCopy(this.#own, copy);
+    }
   }
 
   async removeRemains(): Promise<void> {
@@ -117,17 +125,26 @@ export class TableChunks implements GroupTables {
     }
   }
 
-  async #uploadCopy(id: string, source: ChunkSource): Promise<void> {
+  async #uploadCopy(id: string, file: SequentialFile): Promise<void> {
     const { chunks } = this.#own;
-    const pieces = Math.ceil(source.bytes / chunks.chunkBytes) + 1;
+    const pieces = Math.ceil(file.bytes / chunks.chunkBytes) + 1;
     // A chunk of a failed attempt may still arrive, so each attempt has its own subject.
     const attempt = crypto.getRandomValues(new Uint8Array(4)).toHex();
     const subject = `${this.#own.subject}.${id}.${attempt}.${pieces}`;
+    const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES)).toHex();
+    const cipher = cipherOf(key);
+    const read = async (into: Uint8Array): Promise<void> => {
+      await file.read(into);
+      // Each result is a new buffer, which must not be large.
+      for (let at = 0; at < into.length; at += chunks.chunkBytes) {
+        into.set(cipher.update(into.subarray(at, at + chunks.chunkBytes)), at);
+      }
+    };
     this.#uploading.add(subject);
     try {
-      const { checksum } = await chunks.upload(subject, source, ALWAYS);
-      const last = new TextEncoder().encode(`${checksum}`);
-      await publish(chunks.jetStream, subject, last, PUBLISH_TIMEOUT_MS);
+      const { checksum } = await chunks.upload(subject, { bytes: file.bytes, read }, ALWAYS);
+      const seal: Seal = { checksum, key };
+      await publish(chunks.jetStream, subject, encodeJson(seal), PUBLISH_TIMEOUT_MS);
     } catch (error) {
       await chunks.discard(subject);
       throw error;
@@ -141,9 +158,29 @@ export class TableChunks implements GroupTables {
     const copies = await copiesIn(this.#own, id);
     const kept = copies.find(({ isComplete }) => isComplete);
     if (kept === undefined) return false;
-    for (const copy of copies) if (copy !== kept) await this.#own.chunks.discard(copy.subject);
+    for (const copy of copies) if (copy !== kept) await deleteCopy(this.#own, copy);
     return true;
   }
+}
+
+/** It both encrypts and decrypts. Each key is used for one file, so the counter may start at zero. */
+function cipherOf(key: string): Cipheriv {
+  return createCipheriv("aes-128-ctr", Uint8Array.fromHex(key), new Uint8Array(KEY_BYTES));
+}
+
+function lastMessageOf({ chunks }: TablePlace, subject: string): Promise<StoredMsg | null> {
+  return chunks.jetStream.manager.streams.getMessage(chunks.stream, { last_by_subj: subject });
+}
+
+async function deleteCopy(place: TablePlace, { subject, isComplete }: Copy): Promise<void> {
+  const { chunks } = place;
+  const { manager, errors } = chunks.jetStream;
+  const seal = isComplete ? await lastMessageOf(place, subject) : null;
+  if (seal !== null) {
+    await manager.streams.deleteMessage(chunks.stream, seal.seq, true)
+      .catch((error) => errors.report("overwrite the key of a deleted table's file", error));
+  }
+  await chunks.purge(subject);
 }
 
 /** They are sorted, so that all nodes choose the same one. `id` may be a wildcard. */

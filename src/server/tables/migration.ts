@@ -126,10 +126,17 @@ export class Migration {
         for (const name of swept) this.#noteUnswept(number, name);
       }
     }
-    // The last snapshot and the log have the strings, with rows that are erased now or later.
-    if (hasDeleted && (services.ring ?? services.cluster) !== null) {
-      void requestSnapshot({ services });
-    }
+    if (hasDeleted) await this.#saveSnapshots();
+  }
+
+  /** The last snapshots and the logs have the strings, with rows that are erased now or later. */
+  async #saveSnapshots(): Promise<void> {
+    const { services } = this.host.engine;
+    if (services.ring !== null) void requestSnapshot({ services });
+    if (services.cluster === null) return;
+    using spread = new SpreadStrings(this.host, 0);
+    // A group that misses this takes its snapshot by age.
+    await spread.askEach("BGSAVE", "SCHEDULE").catch(TableError.from);
   }
 
   /** A cluster raises its level by itself only for the tables that it has started with. */

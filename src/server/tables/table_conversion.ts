@@ -3,6 +3,7 @@ import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { TableStore } from "../../commands/tables/table_store.ts";
 import { hasTablesLevel } from "../../commands/tables/tables_level.ts";
 import { counted } from "../../config/counted.ts";
+import { TABLES_LEVEL } from "../../process/format_levels.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { fileBytesOf, type FileDescription, fileNameOf } from "../../tables/file_format.ts";
 import {
@@ -58,7 +59,9 @@ export class TableConversion {
     const manifest = stored && parseManifest(stored, name);
     if (manifest === null || hasFiles(manifest)) return;
     using spread = services.cluster && new SpreadStrings(this.host, database);
-    if (spread !== null && !hasTablesLevel(services)) await spread.raiseLevel();
+    if (spread !== null && !hasTablesLevel(services)) {
+      await spread.askEach("CLUSTER", "SETFORMAT", `${TABLES_LEVEL}`);
+    }
     const planned = await runInBackground(engine, this.#plan(manifest, spread));
     const written = planned.filter(({ file }) => file !== null);
     using _spared = await files.create(

@@ -19,13 +19,20 @@ const PROGRAMS = needsAll(
 const READS = 3000;
 const CALL = ["users", "COLUMNS", 1, "night", "FP32", "IDS", 1, 2, 3];
 const PYTHON_READS = `
-import sys
+import random, sys
 from redis import RedisCluster
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
 r = RedisCluster("127.0.0.1", int(sys.argv[1]), retry=Retry(ConstantBackoff(0.2), 100))
 for line in sys.stdin:
+    if line.startswith("replicas"):
+        for _ in range(60):
+            r.execute_command("TABLE.GET", *${
+              JSON.stringify(CALL)
+            }, target_nodes=random.choice(r.nodes_manager.slots_cache[r.keyslot("users")]))
+        print("done", flush=True)
+        continue
     for _ in range(int(line)):
         reply = r.execute_command("TABLE.GET", *${JSON.stringify(CALL)})
     print(reply[2], flush=True)
@@ -73,6 +80,10 @@ Deno.test("cluster clients route by the name, and outlast a failover", PROGRAMS,
       );
     });
   }
+  await test.step("redis-py can spread its reads over the replicas", async () => {
+    await python.ask("replicas");
+    assert.match(`${await ask(replicas[0], "INFO", "commandstats")}`, /cmdstat_table\.get/);
+  });
   await test.step("no read fails while the manifest's primary is replaced", async () => {
     await untilReply(replicas[0], /master_link_status:up/, "INFO", "replication");
     await cluster.kill(primaries[0]);

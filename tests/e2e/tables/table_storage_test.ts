@@ -1,6 +1,7 @@
 // suite: long
 // A cluster's copies of a table's files: on each node of its group, and once in JetStream.
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 import { fileNameOf } from "../../../src/tables/file_format.ts";
 import { manifestOf } from "../../support/data/stored_tables.ts";
 import { nightOf, statesOf, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
@@ -19,6 +20,7 @@ import {
 
 const NATS = needs("nats-server");
 const ROWS = 10_000;
+const SEAL = JSON.stringify({ checksum: 1, key: "0".repeat(32) });
 const FIRST_ROW = ["TABLE.GET", "users", "IDS", "1"];
 /** Rows of this length give a file of about 21 MB, which is not resident in 16 MiB. */
 const LONG_TEXT_BYTES = 2000;
@@ -175,11 +177,11 @@ Deno.test(
     {
       await using streams = await openStreams(cluster.nats.urls[0]);
       const { subject } = streams.tablePlaceOf(1);
-      for (const data of [new Uint8Array(bytes), "1"]) {
+      for (const data of [new Uint8Array(bytes), SEAL]) {
         await streams.connection.request(`${subject}.${id}.a.2`, data);
       }
       await streams.connection.request(`${subject}.${id}.b.9`, "unfinished");
-      for (const data of ["", "0"]) {
+      for (const data of ["", SEAL]) {
         await streams.connection.request(`${subject}.${"0".repeat(16)}.a.2`, data);
       }
     }
@@ -272,5 +274,33 @@ Deno.test(
     await untilReply(primary, /^\+OK/, "SET", "plain", "1");
     await untilFiles(cluster, 1, [primary, replica], primary);
     assert.equal(await nightOf(replica, ROWS), 1);
+  },
+);
+
+Deno.test(
+  "the files of NATS keep neither rows nor the key of a dropped version",
+  NATS,
+  async () => {
+    using folder = new DataDirectory();
+    await using cluster = await NodeGroup.start();
+    const node = await cluster.primary([await cluster.add()]);
+    const isInNats = (text: string): boolean =>
+      readdirSync(cluster.nats.directory, { recursive: true, withFileTypes: true })
+        .filter(({ name }) => name.endsWith(".blk"))
+        .some(({ parentPath, name }) =>
+          Deno.readTextFileSync(`${parentPath}/${name}`).includes(text)
+        );
+    await table(0, node, ...loadOf(folder, 1, 100));
+    await using streams = await openStreams(cluster.nats.urls[0]);
+    const { chunks, subject } = streams.tablePlaceOf(1);
+    const seal = await streams.manager.streams.getMessage(chunks.stream, {
+      last_by_subj: `${subject}.>`,
+    });
+    const { key } = seal!.json<{ key: string }>();
+    assert.ok(isInNats(key) && !isInNats("99/1     "));
+    // The next version keeps the file of NATS that has the first.
+    await table(0, node, ...loadOf(folder, 2, ROWS), "--keep", "1");
+    await untilFiles(cluster, 1, [node], node);
+    assert.ok(!isInNats(key));
   },
 );

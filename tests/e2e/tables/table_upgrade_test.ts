@@ -6,6 +6,7 @@ import { copyFixture } from "../../support/data/fixture_files.ts";
 import { expectNight, untilNoStrings } from "../../support/data/stored_tables.ts";
 import { nightOf, statesOf, table } from "../../support/data/versioned_tables.ts";
 import { needs, needsAll } from "../../support/needs.ts";
+import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import {
@@ -15,7 +16,7 @@ import {
 } from "../../support/servers/released_source.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
 import { runMayfly, type RunningServer } from "../../support/servers/server.ts";
-import { restoreStreams } from "../../support/servers/stream_archive.ts";
+import { readStreams, restoreStreams } from "../../support/servers/stream_archive.ts";
 import { giveSlots, loadOf, untilFiles } from "../../support/servers/table_cluster.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
@@ -93,6 +94,10 @@ Deno.test(
       await cluster.add("--data-dir", second.path, "--cluster-group", "2"),
     ]);
     await expectFixture(cluster, [early, late]);
+    await until("no group's snapshot or log has a page", async () => {
+      const messages = (await readStreams(cluster.urls)).flatMap((stream) => stream.messages);
+      return !messages.some((it) => it !== null && atob(it.data).includes("589/1"));
+    });
   },
 );
 

@@ -10,7 +10,8 @@ import { randomId } from "../../../tables/table_keys.ts";
 import type { TableHost } from "../table_host.ts";
 import { askStorage } from "./storage_requests.ts";
 
-const RUNNING_MAX = 4;
+/** Each may buffer 32 MB. A large file leaves the second one to the others. */
+const RUNNING_MAX = 2;
 /** An offered file stays this long without a manifest. */
 const OFFER_MS = 10_000;
 const RETRY_MS = 2000;

@@ -6,7 +6,6 @@ import { slotOf } from "../../../bytes/slots.ts";
 import { ConsistencyChoice } from "../../../commands/cluster/consistency_choice.ts";
 import type { ScratchFile, Services } from "../../../commands/services.ts";
 import { argumentsOf, askOwners, nextString } from "../../../commands/tables/owner_requests.ts";
-import { TABLES_LEVEL } from "../../../process/format_levels.ts";
 import { isLeading } from "../../../process/shared_cluster_state.ts";
 import { CONSISTENCY_STRONG, type Session } from "../../../session.ts";
 import type { Version } from "../../../tables/manifest.ts";
@@ -38,14 +37,13 @@ export class SpreadStrings implements Disposable {
         cluster.slots.owners.values().every((group) => cluster.membersOf(group).some(isLeading));
   }
 
-  /** Raises the level of all groups. This one comes last, because its level says that all have it. */
-  async raiseLevel(): Promise<void> {
+  /** Runs a command on all groups. This one comes last, so that its state says that all have run it. */
+  async askEach(...command: readonly string[]): Promise<void> {
     const { services: { cluster, shardGroups }, session } = this.#client;
     const { owners, ownGroup } = cluster!.slots;
     owners.delete(ownGroup);
     for (const group of [...owners, ownGroup]) {
-      const command = argumentsOf("CLUSTER", "SETFORMAT", `${TABLES_LEVEL}`);
-      const reply = await shardGroups!.ask(session, group, command, false);
+      const reply = await shardGroups!.ask(session, group, argumentsOf(...command), false);
       if (reply[0] === MINUS) throw TableError.of(new ReplyCursor(reply, 1).text());
     }
   }

@@ -13,6 +13,8 @@ import type { TableHost } from "../table_host.ts";
 import { askStorage, isPrimary } from "./storage_requests.ts";
 
 const REVIEW_MS = 5000;
+/** A large file leaves the second upload to the others. */
+const RUNNING_MAX = 2;
 /** How long a node waits for the upload of another, if it is a replica, and if its copy is damaged. */
 const REPLICA_DELAY_MS = 10_000;
 const DAMAGED_DELAY_MS = 60_000;
@@ -38,6 +40,9 @@ export class Uploads {
   #reviewAtMs: number = 0;
   #lastReview: Promise<unknown> = Promise.resolve();
   #isFilling: boolean = false;
+  /** The uploads that are running or waiting, and how to start each waiting one. */
+  #queuedCount: number = 0;
+  readonly #queue: (() => void)[] = [];
 
   constructor(host: TableHost) {
     this.#host = host;
@@ -78,15 +83,28 @@ export class Uploads {
     const { id } = file;
     return this.#running.getOrInsertComputed(
       id,
-      () => this.#store(file).finally(() => this.#running.delete(id)),
+      () => this.#storeInTurn(file).finally(() => this.#running.delete(id)),
     );
+  }
+
+  async #storeInTurn(file: VersionFile): Promise<void> {
+    if (this.#stored.has(file.id)) return;
+    this.#queuedCount++;
+    if (this.#queuedCount > RUNNING_MAX) {
+      await new Promise<void>((resolve) => this.#queue.push(resolve));
+    }
+    try {
+      await this.#store(file);
+    } finally {
+      this.#queuedCount--;
+      this.#queue.shift()?.();
+    }
   }
 
   async #store({ name, id, bytes }: VersionFile): Promise<void> {
     const { files, engine: { services } } = this.#host;
     const startMs = performance.now();
     const failure = this.#failures.get(id);
-    if (this.#stored.has(id)) return;
     if (failure !== undefined && startMs < failure.restEndsAtMs) throw failure.error;
     try {
       const roomBytes = await askStorage<number>(services, { type: "tables-room" });
