@@ -134,7 +134,8 @@ export class Migration {
     const { services } = this.host.engine;
     if (services.ring !== null) void requestSnapshot({ services });
     if (services.cluster === null) return;
-    using spread = new SpreadStrings(this.host, 0);
+    const spread = new SpreadStrings(this.host, 0);
+    using _spread = spread;
     // A group that misses this takes its snapshot by age.
     await spread.askEach("BGSAVE", "SCHEDULE").catch(TableError.from);
   }
