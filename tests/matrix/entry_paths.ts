@@ -162,7 +162,8 @@ function forwarded(path: EntryPath): EntryPath {
         return outcome;
       }
       const isBound = command.has("blocking") || command.has("no_forward");
-      const needsUser = !command.needsLua && command.has("undeclared_keys");
+      const takesUser = command.needsLua || command.has("always_forward");
+      const needsUser = !takesUser && command.has("undeclared_keys");
       return isBound || needsUser && state.isRestricted ? "wrong node" : outcome;
     },
   };

@@ -122,9 +122,9 @@ const USUAL = {
   isNormal: false,
   isRestricted: false,
   hasProxy: true,
-  // A search would wait for the other shard group, which has no node here.
-  prepare: (server: MatrixServer, { definition }: Command) =>
-    definition.group === "search" && server.takeAllSlots(),
+  // These would wait for the other shard group, which has no node here.
+  prepare: (server: MatrixServer, { name, definition }: Command) =>
+    (definition.group === "search" || name === "table.list") && server.takeAllSlots(),
   enter: () => {},
 };
 
@@ -163,7 +163,9 @@ export const STATES: readonly State[] = [
     ...USUAL,
     name: "slot of another group",
     hasProxy: false,
-    calls: (each) => isRouted(each) ? [callOf(each, "wrong node")] : [],
+    // A forwarded command would wait for that group.
+    calls: (each) =>
+      isRouted(each) && !each.has("always_forward") ? [callOf(each, "wrong node")] : [],
     enter: (server) => server.moveOwnSlotAway(),
   },
   {
@@ -184,9 +186,6 @@ export const STATES: readonly State[] = [
     name: "replica",
     hasProxy: false,
     calls: (each) => [callOf(each, each.mayWrite ? "wrong node" : "runs")],
-    // The replica's group has no primary here, which a replica of the only group does not need.
-    prepare: (server, command) =>
-      command.has("asks_primaries") ? server.takeAllSlots() : USUAL.prepare(server, command),
     enter: (server) => server.becomeReplica(),
   },
   {
