@@ -12,10 +12,10 @@ async function startsOf(sparesReaders: boolean, durationsMs: readonly number[]):
   using timers = new SimulatedTimers();
   const starts: number[] = [];
   const client: ClaimClient = {
-    async ask(): Promise<string> {
+    async ask(): Promise<null> {
       starts.push(timers.nowMs);
       await sleep(durationsMs[starts.length - 1]);
-      return "OK";
+      return null;
     },
   };
   const claim = new LoadClaim(client, "users", "id", false);
