@@ -139,7 +139,7 @@ export class ModelVersions implements EntryVersions {
     const restoring = this.#records.noteUse();
     if (restoring !== null) await restoring;
     const record = ollama.models.recordOf(model);
-    // An entry gets no such mark for its root, because 0.8.0 would take it for Ollama's.
+    // Only Ollama's digest is stored. An entry's time of storing shows which vLLM root it had.
     if (record !== undefined) {
       for (const { description } of entries) description.digest = checksumOf(record.version);
     }

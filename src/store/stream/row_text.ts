@@ -61,7 +61,7 @@ export function groupName(number: number): string {
 
 export function consumerRow(group: number, consumer: Consumer): StreamRow {
   const { number, seenAtMs, activeAtMs, name } = consumer;
-  // The active time goes in the row's name, where early 0.1.0 ignores it.
+  // The active time is optional, so it ends the row's name. The value ends with arbitrary bytes.
   const active = activeAtMs === NEVER_ACTIVE ? -1 : toWallMs(activeAtMs);
   return row(`${consumerName(group, number)} ${active}`, `${toWallMs(seenAtMs)} `, name);
 }
