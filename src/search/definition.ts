@@ -52,8 +52,8 @@ export type IndexField = TextField | TagField | NumericField | VectorField;
 export interface IndexDefinition {
   /** A random ID, which distinguishes an index from a later one with the same name. */
   readonly id: number;
-  /** 2, or undefined if release 0.1 created the index. See `isLegacy()` for how those differ. */
-  readonly version?: 2;
+  /** Distinguishes a stored definition from one of release 0.1, which has no version. */
+  readonly version: 2;
   readonly isJson?: boolean;
   readonly prefixes: readonly string[];
   /** The schema. FT.ALTER only appends, so a field keeps its position. */
@@ -91,30 +91,44 @@ export function encodeDefinition(definition: IndexDefinition): Uint8Array {
   return encoder.encode(JSON.stringify(definition));
 }
 
+/** Decodes a stored definition, and converts one that release 0.1 has stored. */
 export function decodeDefinition(text: Uint8Array): IndexDefinition {
-  return JSON.parse(decoder.decode(text));
+  const stored: Omit<IndexDefinition, "version"> & { readonly version?: 2 } = JSON.parse(
+    decoder.decode(text),
+  );
+  const fields = stored.version === undefined ? stored.fields.map(withFirstMeaning) : stored.fields;
+  return { ...stored, version: 2, fields };
 }
 
 /**
- * Whether release 0.1 created the index. Such an index searches vectors exactly, does not stem,
- * splits words at all punctuation, and ignores NOINDEX.
+ * Returns the field with the options that state how release 0.1 treated it, whatever it was created
+ * with: vectors are searched exactly, words are not stemmed, replies keep their case, and every
+ * field is indexed.
  */
-export function isLegacy(definition: IndexDefinition): boolean {
-  return definition.version === undefined;
+function withFirstMeaning(field: IndexField): IndexField {
+  const kept = new Set(field.flags);
+  kept.delete("NOINDEX");
+  if (field.type === "TEXT") kept.add("NOSTEM");
+  if (isFoldable(field) && kept.has("SORTABLE")) kept.add("UNF");
+  const flags = [...kept];
+  return field.type === "VECTOR" ? { ...field, flags, algorithm: "FLAT" } : { ...field, flags };
 }
 
-export function isSearchable(definition: IndexDefinition, field: IndexField): boolean {
-  return isLegacy(definition) || !field.flags.includes("NOINDEX");
+export function isSearchable(field: IndexField): boolean {
+  return !field.flags.includes("NOINDEX");
 }
 
-export function isStemmed(definition: IndexDefinition, field: IndexField): boolean {
-  return field.type === "TEXT" && !isLegacy(definition) && !field.flags.includes("NOSTEM");
+export function isStemmed(field: IndexField): boolean {
+  return field.type === "TEXT" && !field.flags.includes("NOSTEM");
+}
+
+function isFoldable(field: IndexField): boolean {
+  return field.type === "TEXT" || field.type === "TAG" && !field.isCaseSensitive;
 }
 
 /** Whether RediSearch keeps a lower-case copy of the field, which some replies then contain. */
 export function sortsFolded(definition: IndexDefinition, field: IndexField): boolean {
-  const isFoldable = field.type === "TEXT" || field.type === "TAG" && !field.isCaseSensitive;
-  return isFoldable && !isLegacy(definition) && !definition.isJson &&
+  return isFoldable(field) && !definition.isJson &&
     field.flags.includes("SORTABLE") && !field.flags.includes("UNF");
 }
 

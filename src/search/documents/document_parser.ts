@@ -141,9 +141,9 @@ export class DocumentParser {
       if (values.some(Number.isNaN)) fail(field, `invalid ${field.type.toLowerCase()} value`);
       return { type: "NUMERIC", values, digest, keepsOld };
     }
-    if (!isSearchable(definition, field)) return { type: "TAG", values: [], digest, keepsOld };
+    if (!isSearchable(field)) return { type: "TAG", values: [], digest, keepsOld };
     const terms = new Map<string, ParsedTerm>();
-    const hasForms = isStemmed(definition, field) || "phonetic" in field;
+    const hasForms = isStemmed(field) || "phonetic" in field;
     const termOf = (text: string) => {
       let term = terms.get(text);
       if (term === undefined) {

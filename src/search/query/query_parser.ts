@@ -366,7 +366,7 @@ class QueryParser extends SyntaxCursor {
     }
     this.expect("{");
     const filter = this.#expectAfter(this.#union(() => this.#tag(number, field)), "}");
-    return isSearchable(this.definition, field) ? filter : values.NO_MATCH;
+    return isSearchable(field) ? filter : values.NO_MATCH;
   }
 
   #tag(number: number, field: TagField): Filter {

@@ -2,7 +2,6 @@
 import {
   hasOption,
   type IndexDefinition,
-  isLegacy,
   isSearchable,
   isStemmed,
   SearchError,
@@ -116,8 +115,7 @@ export class TermFilters {
     const { definition } = this;
     if (this.hasEmpty(fields)) return { kind: "term", fields, text: "" };
     if (
-      isLegacy(definition) ||
-      !fields.some((field) => isSearchable(definition, definition.fields[field]))
+      !fields.some((field) => isSearchable(definition.fields[field]))
     ) {
       return NO_MATCH;
     }
@@ -133,7 +131,7 @@ export class TermFilters {
   #expandedFilter(fields: readonly number[], text: string, isPhonetic?: boolean): Filter {
     const { definition, options: { isVerbatim, expander } } = this;
     const of: Filter[] = [{ kind: "term", fields, text }];
-    const stemmed = fields.filter((field) => isStemmed(definition, definition.fields[field]));
+    const stemmed = fields.filter((field) => isStemmed(definition.fields[field]));
     const phonetic = fields.filter((field) => "phonetic" in definition.fields[field]);
     if (isPhonetic === true && phonetic.length === 0) {
       throw new SearchError("The field does not support phonetics");

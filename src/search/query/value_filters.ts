@@ -49,7 +49,7 @@ export function numberFilter(
   from: Bound,
   to: Bound,
 ): Filter {
-  if (!isSearchable(definition, definition.fields[field])) return NO_MATCH;
+  if (!isSearchable(definition.fields[field])) return NO_MATCH;
   const test = (value: number) =>
     (from.isExclusive ? value > from.value : value >= from.value) &&
     (to.isExclusive ? value < to.value : value <= to.value);
@@ -70,7 +70,7 @@ export function geoFilter(
   }
   const radius = numberOf(words[2]) * unit;
   if (!(radius >= 0)) throw new SearchError("Invalid GeoFilter radius");
-  if (!isSearchable(definition, definition.fields[field])) return NO_MATCH;
+  if (!isSearchable(definition.fields[field])) return NO_MATCH;
   return {
     kind: "geo",
     field,

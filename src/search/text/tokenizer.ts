@@ -1,5 +1,5 @@
 // Splits texts into words and tags, in the same way for documents and for queries.
-import { type IndexDefinition, isLegacy, type TagField } from "../definition.ts";
+import type { IndexDefinition, TagField } from "../definition.ts";
 
 /** The default list of RediSearch. */
 const STOPWORDS: ReadonlySet<string> = new Set(
@@ -9,14 +9,12 @@ const STOPWORDS: ReadonlySet<string> = new Set(
 
 /** Blanks and ASCII punctuation separate words, unless a backslash precedes them. */
 const WORD_PART = /[^\s\0-/:-@[-^`{-\x7f]{1,65536}|\\[^]/g;
-const LEGACY_WORD_PART = /[\p{L}\p{M}\p{N}_]{1,65536}|\\[^]/gu;
 /** The most characters per call of the segmenter, which takes quadratic time on a long run. */
 const SEGMENTED_LENGTH_MAX = 1024;
 let segmenter: Intl.Segmenter | null = null;
 
 export class Tokenizer {
   readonly #stopwords: ReadonlySet<string>;
-  readonly #pattern: RegExp;
 
   constructor(
     definition: IndexDefinition,
@@ -24,7 +22,6 @@ export class Tokenizer {
     stopwords = definition.stopwords,
   ) {
     this.#stopwords = stopwords === null ? STOPWORDS : new Set(stopwords.map(foldCase));
-    this.#pattern = isLegacy(definition) ? LEGACY_WORD_PART : WORD_PART;
   }
 
   /** The words in lower case, in order, without stop words. */
@@ -36,9 +33,9 @@ export class Tokenizer {
 
   /** Splits a text into lower-case words, including stop words. */
   split(text: string): string[] {
-    const lower = foldCase(text), pattern = this.#pattern, words: string[] = [];
-    pattern.lastIndex = 0;
-    for (let end = -1, match; (match = pattern.exec(lower)) !== null; end = pattern.lastIndex) {
+    const lower = foldCase(text), words: string[] = [];
+    WORD_PART.lastIndex = 0;
+    for (let end = -1, match; (match = WORD_PART.exec(lower)) !== null; end = WORD_PART.lastIndex) {
       const part = match[0][0] === "\\" ? match[0].slice(1) : match[0];
       if (match.index === end) words[words.length - 1] += part;
       else words.push(part);

@@ -54,7 +54,7 @@ export function* completeTerms(host: IndexHost, index: SearchIndex): Work {
         const field = definition.fields[dictionary.fieldOf(term)], word = dictionary.textOf(term);
         // FT.ALTER has just added the field. The outer loop retries with the new definition.
         if (field === undefined) return;
-        const stem = isStemmed(definition, field) ? stemOf(word, definition.language) : word;
+        const stem = isStemmed(field) ? stemOf(word, definition.language) : word;
         const sound = "phonetic" in field ? soundOf(word) : "";
         if (stem !== word) dictionary.addForm(term, STEM, stem);
         if (sound !== "") dictionary.addForm(term, SOUND, sound);

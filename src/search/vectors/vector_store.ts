@@ -1,6 +1,6 @@
 // The quantized vectors (nodes) of one field. Writers add nodes, and free only unlinked ones.
 // `graph_builder.ts` links them into the HNSW graph, and unlinks them, in the background.
-import { type IndexDefinition, isLegacy, type VectorField } from "../definition.ts";
+import type { IndexDefinition, VectorField } from "../definition.ts";
 import { type IndexHeap, IndexOverflow } from "../memory/index_heap.ts";
 import { SLOT } from "../memory/index_memory.ts";
 import * as list from "../memory/shared_list.ts";
@@ -54,7 +54,7 @@ export class VectorStore {
     this.nodes = new list.IdTable(heap, area + NODES_AT);
     this.pending = area + PENDING_AT;
     this.deleted = area + DELETED_AT;
-    this.isApproximate = field.algorithm !== "FLAT" && !isLegacy(definition);
+    this.isApproximate = field.algorithm !== "FLAT";
     this.fileState = new GraphFileState(heap.memory, area + FILE_STATE_AT);
     this.links = new GraphLinks(heap.words, field);
     this.#blobWords = definition.isJson ? Math.ceil(vectorBytesOf(field) / 4) : 0;

@@ -81,9 +81,9 @@ export class IndexedStore {
     store.searches.put(
       0,
       "i",
-      encodeDefinition(
-        isLegacy ? { id, prefixes, fields, stopwords } : { ...definition, id: indexId ?? id },
-      ),
+      isLegacy
+        ? encoder.encode(JSON.stringify({ id, prefixes, fields, stopwords }))
+        : encodeDefinition({ ...definition, id: indexId ?? id }),
     );
     this.index = this.searches.find(0, "i")!;
     this.index.markScan(SLOT.scanned);

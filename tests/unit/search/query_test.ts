@@ -216,7 +216,13 @@ Deno.test("the options of FT.CREATE change how text is indexed", async () => {
 
 Deno.test("an index of the first release does not stem, and searches NOINDEX fields", () => {
   const legacy = new IndexedStore("text TEXT hidden TAG NOINDEX", { isLegacy: true });
-  check({ text: "it’s running", hidden: "x" }, ["running", "s", "@hidden:{x}"], ["runs"], legacy);
+  check(
+    { text: "it’s running", hidden: "x" },
+    ["running", "it’s", "@hidden:{x}"],
+    ["runs"],
+    legacy,
+  );
+  assert.throws(() => legacy.find('@hidden:{""}'), /INDEXEMPTY/);
 });
 
 Deno.test("vector clauses combine with other filters", () => {
