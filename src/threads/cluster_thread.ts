@@ -17,6 +17,7 @@ import { rootOf } from "../cluster/nats/subjects.ts";
 import { TableChunks } from "../cluster/nats/table_chunks.ts";
 import { createTransferRunner } from "../cluster/nats/transfer_connection.ts";
 import { Node } from "../cluster/node.ts";
+import type { NodeOptions } from "../cluster/node_options.ts";
 import { answerRequest } from "../cluster/node_requests.ts";
 import { BlockedKeyNotifier } from "../cluster/replication/blocked_key_notifier.ts";
 import { TableMoves } from "../cluster/table_moves.ts";
@@ -159,36 +160,115 @@ async function localHostTo(server: string): Promise<string> {
   return socket.localAddr.hostname;
 }
 
+/** What the phases of `startNode()` share. */
+interface NodeParts {
+  /** Random, so that a restarted node is a new member of its group. */
+  readonly id: string;
+  readonly start: LogThreadStart;
+  readonly clusterState: SharedClusterState;
+  readonly nats: Nats;
+  readonly bus: ClusterBus;
+  readonly inboxes: NodeInboxes;
+  readonly store: Store;
+  readonly locks: LockQueue;
+  readonly settings: Settings;
+  readonly ring: Ring;
+  readonly clock: Clock;
+  readonly loader: ReplicaLoader;
+}
+
 function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats: Nats): Node {
-  const { config } = start, { clusterName: name, clusterGroup: group, dataDir } = config;
-  const { connection, streams, address, http } = nats, { log, recordBytesMax } = streams;
-  const memory = start.storeMemory as StoreMemory, store = new Store(memory);
-  const settings = new Settings(start.settingsMemory), ring = new Ring(start.ringMemory);
-  const bus = new ClusterBus(connection, name, group, errors);
-  const inboxes = createInboxes(start, connection), users = new SharedUsers(start.usersMemory!);
-  const notifyUsersChanged = (disconnects: boolean) => {
-    for (let worker = 0; worker < config.workerCount; worker++) {
-      const message = Uint8Array.of(disconnects ? 1 : 0);
-      void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
-    }
-  };
+  const { config } = start;
   clusterState.redirectsWrites = config.clusterReplicaReply === "moved";
-  const loader = createLoader(start, store, settings, inboxes);
-  const disk = openScratchDirectory(`${dataDir}/cluster`),
-    { walk, saveAccess } = createSnapshotWriter(start, disk.path);
+  const parts = openParts(start, clusterState, nats);
+  const scratch = openScratchDirectory(`${config.dataDir}/cluster`);
+  const writer = createSnapshotWriter(start, scratch.path);
+  const access = keepAccessData(parts, writer, () => node.member.role === "loading");
+  const node: Node = createNode(parts, openSnapshots(parts, scratch, writer, access));
+  forbidBlocking(() => node.mustNotBlock);
+  listenToMessages(parts, node);
+  node.start();
+  nats.streams.log.watch();
+  stopOnRequest(parts.ring, node, nats.connection, () => {
+    // The file is optional, and needs the shards that a script may hold.
+    if (parts.store.longScripts.hasAny(config.workerCount)) return;
+    if (access.isValid()) createAccessSaver(start, "stopping").save();
+  });
+  return node;
+}
+
+function openParts(start: LogThreadStart, clusterState: SharedClusterState, nats: Nats): NodeParts {
+  const { clusterName, clusterGroup } = start.config;
+  const memory = start.storeMemory as StoreMemory;
+  const store = new Store(memory);
+  const settings = new Settings(start.settingsMemory);
+  const inboxes = createInboxes(start, nats.connection);
+  return {
+    id: crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex(),
+    start,
+    clusterState,
+    nats,
+    bus: new ClusterBus(nats.connection, clusterName, clusterGroup, errors),
+    inboxes,
+    store,
+    locks: new LockQueue(store),
+    settings,
+    ring: new Ring(start.ringMemory),
+    clock: new Clock(memory.clock),
+    loader: createLoader(start, store, settings, inboxes),
+  };
+}
+
+/** The keys' access data for eviction, which each node saves in a file of its own. */
+interface AccessData {
+  /** Returns false while the store has none, and so must not replace the file's. */
+  isValid(): boolean;
+  /** Reads the file into the loaded store. */
+  restore(): Promise<void>;
+}
+
+/** Starts to save the access data periodically. */
+function keepAccessData(
+  { start, store, locks, settings, clock }: NodeParts,
+  writer: SnapshotWriter,
+  isLoading: () => boolean,
+): AccessData {
+  const { dataDir } = start.config;
+  let isRestored = false;
+  const isValid = (): boolean => isRestored && !isLoading();
+  setInterval(() => {
+    const isFilling = store.account.usedBytes >= settings.maxmemoryBytes * ACCESS_USED_FRACTION_MIN;
+    if (isFilling && isValid()) writer.saveAccess(false);
+  }, ACCESS_INTERVAL_MS_MIN);
+  const restore = async (): Promise<void> => {
+    const source = { store, settings, nowMs: () => clock.nowMs() };
+    const restoring = restoreAccess(
+      new DirectoryDisk(dataDir),
+      source,
+      (text) => serverLog("warning", text),
+    );
+    const restoreSlice = () => runSlice(restoring, RESTORE_SLICE_MS).done;
+    while (!await locks.run(store.shards, "write", restoreSlice)) await sleep(0);
+    isRestored = true;
+  };
+  return { isValid, restore };
+}
+
+type SnapshotOptions = Pick<NodeOptions, "snapshots" | "scan" | "onReady">;
+
+/** Returns the node's means to write and load snapshots, whose temporary files are on `disk`. */
+function openSnapshots(
+  { start: { config }, nats: { streams }, store, settings, loader }: NodeParts,
+  disk: DirectoryDisk,
+  writer: SnapshotWriter,
+  access: AccessData,
+): SnapshotOptions {
+  const { dataDir } = config;
   // Deleting a large file can take a second, during which this thread must keep committing.
   const removeFile = (fileName: string): Promise<void> =>
     Deno.remove(`${disk.path}/${fileName}`).catch((error) =>
       serverLog("warning", `cannot delete a temporary snapshot: ${messageOf(error)}`)
     );
-  const clock = new Clock(memory.clock);
-  let isRestored = false;
-  // A store that is loading has no access data yet, and must not replace the file's.
-  const hasAccessData = (): boolean => isRestored && node.member.role !== "loading";
-  setInterval(() => {
-    const isFilling = store.account.usedBytes >= settings.maxmemoryBytes * ACCESS_USED_FRACTION_MIN;
-    if (isFilling && hasAccessData()) saveAccess(false);
-  }, ACCESS_INTERVAL_MS_MIN);
   const snapshots = new JetStreamSnapshots({
     snapshotStore: streams.snapshots,
     disk,
@@ -197,8 +277,8 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     store,
     settings,
     walk: () => {
-      if (hasAccessData()) saveAccess(true);
-      return walk(null);
+      if (access.isValid()) writer.saveAccess(true);
+      return writer.walk(null);
     },
     loadDirectory: () => {
       const manifest = loadDirectory(config, store, loader);
@@ -207,10 +287,35 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
       return manifest;
     },
   });
-  const id = crypto.getRandomValues(new Uint8Array(NODE_ID_BYTES)).toHex();
-  const locks = new LockQueue(store);
+  return {
+    snapshots,
+    scan: async (slots) => {
+      const fileName = await writer.walk(slots);
+      const file = disk.openToRead(fileName);
+      const remove = () => {
+        file.close();
+        void removeFile(fileName);
+      };
+      return { file, remove };
+    },
+    onReady: async () => {
+      if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
+        serverLog("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
+      }
+      await access.restore();
+      scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
+    },
+  };
+}
+
+function createNode(parts: NodeParts, snapshotOptions: SnapshotOptions): Node {
+  const { id, start, clusterState, nats, bus, inboxes } = parts;
+  const { store, locks, settings, ring, clock, loader } = parts;
+  const { config } = start;
+  const { clusterName: name, clusterGroup: group } = config;
+  const { streams, address, http } = nats;
   const tableMoves = new TableMoves(store, inboxes);
-  const node: Node = new Node({
+  return new Node({
     node: id,
     id: createHash("sha1").update(`${name} ${group} ${address}`).digest("hex"),
     address,
@@ -229,8 +334,50 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
     clock,
     clusterState,
     versions: new SharedVersions(start.versionsMemory!),
+    ...userOptions(parts),
+    evictFor: (bytes) => {
+      const message = new Uint8Array(new Float64Array([bytes]).buffer);
+      void inboxes.send(0, NODE_TOPIC.room, message, NODE_DELIVERY_MS);
+    },
+    log: streams.log,
+    recordBytesMax: streams.recordBytesMax,
+    ...snapshotOptions,
+    tables: new TableChunks({
+      group,
+      placeOf: (owner) => streams.tablePlaceOf(owner),
+      open: (path, mode) => new SequentialFile(path, mode),
+    }),
+    offerTables: (slots, to) => tableMoves.offer(slots, to),
+    usage: () => streams.usage(),
+    ask: (to, request) => bus.request(to, request),
+    askToSwitch: (to, request, timeoutMs) => bus.askToSwitch(to, request, timeoutMs),
+    askForUsers: (from) => bus.askForUsers(from),
+    awaitWorkers: (timeoutMs) => clusterState.awaitWorkers(config.workerCount, timeoutMs),
+    durability: () => nats.durability.result,
+    announceSlots: (entries) => bus.announceSlots(entries),
+    beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
+    onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
+    onBroken: (why) => fail(why, false),
+    onIncompatible: (why) => fail(why, true),
+    serverLog,
+  });
+}
+
+/** Connects the node to the ACL users that the workers share. */
+function userOptions(
+  { start, inboxes }: NodeParts,
+): Pick<NodeOptions, "users" | "onUsersChanged" | "onUsersLoaded"> {
+  const { config } = start;
+  const users = new SharedUsers(start.usersMemory!);
+  const notifyUsersChanged = (disconnects: boolean) => {
+    for (let worker = 0; worker < config.workerCount; worker++) {
+      const message = Uint8Array.of(disconnects ? 1 : 0);
+      void inboxes.send(worker, NODE_TOPIC.usersChanged, message, RESIGN_MS_MAX);
+    }
+  };
+  return {
     users: {
-      password: start.config.requirepass,
+      password: config.requirepass,
       read: () => users.read().text,
       change: (edit) => void users.change(edit),
     },
@@ -241,62 +388,19 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
         "info",
         `the shard group's runtime changes override these users: ${names.join(", ")}`,
       );
-      const unused = unusedPasswordWarning(users.read().text, start.config.requirepass);
+      const unused = unusedPasswordWarning(users.read().text, config.requirepass);
       if (unused !== null) serverLog("warning", unused);
       // The connected clients were authenticated against the configured users, which have now been
       // overridden.
       notifyUsersChanged(true);
     },
-    evictFor: (bytes) => {
-      const message = new Uint8Array(new Float64Array([bytes]).buffer);
-      void inboxes.send(0, NODE_TOPIC.room, message, NODE_DELIVERY_MS);
-    },
-    log,
-    recordBytesMax,
-    snapshots,
-    tables: new TableChunks({
-      group,
-      placeOf: (owner) => streams.tablePlaceOf(owner),
-      open: (path, mode) => new SequentialFile(path, mode),
-    }),
-    offerTables: (slots, to) => tableMoves.offer(slots, to),
-    usage: () => streams.usage(),
-    scan: async (slots) => {
-      const fileName = await walk(slots), file = disk.openToRead(fileName);
-      const remove = () => {
-        file.close();
-        void removeFile(fileName);
-      };
-      return { file, remove };
-    },
-    ask: (to, request) => bus.request(to, request),
-    askToSwitch: (to, request, timeoutMs) => bus.askToSwitch(to, request, timeoutMs),
-    askForUsers: (from) => bus.askForUsers(from),
-    awaitWorkers: (timeoutMs) => clusterState.awaitWorkers(config.workerCount, timeoutMs),
-    durability: () => nats.durability.result,
-    announceSlots: (entries) => bus.announceSlots(entries),
-    beat: (heartbeat) => bus.sendHeartbeat(heartbeat),
-    onPrimary: (isPrimary) => bus.setPrimary(isPrimary),
-    onReady: async () => {
-      if (!snapshots.hasSeeded && logBytesOf(dataDir) > 0) {
-        serverLog("warning", `the WAL in ${dataDir} is ignored: the shard group has its own data`);
-      }
-      const source = { store, settings, nowMs: () => clock.nowMs() };
-      const restoring = restoreAccess(
-        new DirectoryDisk(dataDir),
-        source,
-        (text) => serverLog("warning", text),
-      );
-      const restoreSlice = () => runSlice(restoring, RESTORE_SLICE_MS).done;
-      while (!await locks.run(store.shards, "write", restoreSlice)) await sleep(0);
-      isRestored = true;
-      scope.postMessage({ type: "loaded", serverId: NO_SERVER_ID });
-    },
-    onBroken: (why) => fail(why, false),
-    onIncompatible: (why) => fail(why, true),
-    serverLog,
-  });
-  forbidBlocking(() => node.mustNotBlock);
+  };
+}
+
+/** Passes the messages of other nodes and of this node's workers to their receivers. */
+function listenToMessages({ id, start, nats, bus, inboxes }: NodeParts, node: Node): void {
+  const { clusterName: name, clusterGroup: group } = start.config;
+  const { connection, streams: { recordBytesMax } } = nats;
   bus.listen({
     onHeartbeat: (heartbeat, from) => node.onHeartbeat(heartbeat, from),
     onSlotTable: (from, entries) => node.onSlotTable(from, entries),
@@ -316,14 +420,6 @@ function startNode(start: LogThreadStart, clusterState: SharedClusterState, nats
   });
   void onReconnect(connection, () => relay.noteReconnect());
   void inboxes.reader.run();
-  node.start();
-  log.watch();
-  stopOnRequest(ring, node, connection, () => {
-    // The file is optional, and needs the shards that a script may hold.
-    if (store.longScripts.hasAny(config.workerCount)) return;
-    if (hasAccessData()) createAccessSaver(start, "stopping").save();
-  });
-  return node;
 }
 
 function stopOnRequest(
