@@ -32,6 +32,8 @@ export const REQUIRED: readonly string[] = [
 const PREFERRED: readonly string[] = [
   // These guard critical code, but would make `deno task test` too long.
   "e2e/proxy/no_harm",
+  "e2e/tables/table_cluster",
+  "e2e/tables/table_faults",
   "sim/list",
   "sim/log_of_streams",
   "unit/engine/bulk_writes",
