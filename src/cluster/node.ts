@@ -499,7 +499,7 @@ export class Node implements StateActions {
       this.#clients.isServing && store.account.usedBytes <= settings.maxmemoryBytes * BEHIND_RATIO
     ) return;
     if (store.shards.some((shard) => store.isDue(shard, expiryBoundMs))) {
-      store.reclaim(expiryBoundMs);
+      store.compactor.reclaim(expiryBoundMs);
     }
   }
 
@@ -514,7 +514,7 @@ export class Node implements StateActions {
       shards.length > 0 && store.account.usedBytes > settings.maxmemoryBytes && nowMs() < endMs
     ) {
       shards = shards.filter((shard) =>
-        locks.tryRun([shard], "write", () => store.compactBriefly(shard))?.result ?? true
+        locks.tryRun([shard], "write", () => store.compactor.compactBriefly(shard))?.result ?? true
       );
     }
   }

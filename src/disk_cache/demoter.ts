@@ -132,7 +132,7 @@ export class Demoter {
     }
     this.#busyAtMs = nowMs;
     this.#warnings.check();
-    if (store.hasPendingFrees && this.#compact()) return 0;
+    if (store.compactor.hasPendingFrees && this.#compact()) return 0;
     this.#limitKeyMemory();
     if (this.#compact()) return 0;
 
@@ -194,7 +194,7 @@ export class Demoter {
   #compact(): boolean {
     const { store } = this.#options, state = this.#state;
     for (let shards = store.shards; shards.length > 0;) {
-      shards = shards.filter((shard) => store.compactBriefly(shard));
+      shards = shards.filter((shard) => store.compactor.compactBriefly(shard));
       if (state.hasRoom(store.account, 2, state.demandBytes)) return true;
     }
     return false;

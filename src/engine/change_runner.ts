@@ -209,8 +209,8 @@ export class ChangeRunner {
     const c = this.#context,
       store = this.#store;
     if (this.#cannotFit || store.account.hasLoan && store.account.overdraftBytes > 0) {
-      for (const hash of keyHashesOf(c, command)) store.freeDeleted(store.shardOf(hash));
-      if (c.targetIndex !== 0) store.freeDeleted(store.shardOf(c.targetHash));
+      for (const hash of keyHashesOf(c, command)) store.compactor.freeDeleted(store.shardOf(hash));
+      if (c.targetIndex !== 0) store.compactor.freeDeleted(store.shardOf(c.targetHash));
     }
     store.account.endLoan();
   }

@@ -805,7 +805,7 @@ export class Engine implements Runners {
     this.#reservation.begin(this.clock.nowMs());
     // Freeing changes no key, so it goes on where eviction must not, as on a replica.
     if (this.#effects?.rejectionReason() != null || this.#isPaused) {
-      return this.store.freeBriefly(shard);
+      return this.store.compactor.freeBriefly(shard);
     }
     const isMore = this.#reservation.evictor.runBackgroundStep(shard);
     this.#settle();

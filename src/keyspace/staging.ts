@@ -276,10 +276,10 @@ export class Staging {
     if (evictor?.pending.isInterrupted) return false;
     // `bytes` is a generous estimate, so less may be enough.
     if (this.#store.account.usedBytes < usedBytes) return true;
-    // `store.reclaim()` locks every shard in turn, which would deadlock in EXEC.
+    // `store.compactor.reclaim()` locks every shard in turn, which would deadlock in EXEC.
     if (this.#store.isHolding) return false;
     if (nowMs < this.#reclaimAfterMs) return false;
-    if (this.#store.reclaim(nowMs)) return true;
+    if (this.#store.compactor.reclaim(nowMs)) return true;
     this.#reclaimAfterMs = nowMs + RECLAIM_PAUSE_MS;
     return false;
   }

@@ -60,7 +60,7 @@ export class ExpiringReplay implements RecordTarget {
         extensions.appliedSequence = this.#sequence;
         this.#expired += store.sweep(shard, Infinity, startedAtMs, extensions);
       }
-      store.compactFully(shard);
+      store.compactor.compactFully(shard);
     }
     this.#sweepAboveBytes = store.account.usedBytes + this.#stepBytes;
     return null;
@@ -77,10 +77,10 @@ export class ExpiringReplay implements RecordTarget {
   finish(nowMs: number): number {
     for (const shard of this.store.shards) {
       this.#expired += this.store.sweepAll(shard, nowMs);
-      this.store.compactFully(shard);
+      this.store.compactor.compactFully(shard);
     }
     if (this.#packing.packIfDue(this.maxmemoryBytes, true)) {
-      for (const shard of this.store.shards) this.store.compactFully(shard);
+      for (const shard of this.store.shards) this.store.compactor.compactFully(shard);
     }
     return this.#expired;
   }

@@ -26,9 +26,9 @@ export class FlushBacklog {
   makeRoom(effectBytes: number): void {
     if (this.#filledBytesMax === null) return;
     const store = this.#store;
-    while (store.hasPendingFrees) {
+    while (store.compactor.hasPendingFrees) {
       if (this.#filledBytes() + effectBytes * EXPANSION_FACTOR <= this.#filledBytesMax) return;
-      for (const shard of store.shards) store.freeBriefly(shard);
+      for (const shard of store.shards) store.compactor.freeBriefly(shard);
     }
     this.#filledBytesMax = null;
   }

@@ -5,6 +5,7 @@
 import { DATABASE_COUNT } from "../limits.ts";
 import { loadAcquire } from "../runtime/seqlock.ts";
 import type { Account } from "./memory/account.ts";
+import { entryBytes } from "./memory/value_memory.ts";
 import { sketchBytes } from "./eviction/frequency_sketch.ts";
 import * as L from "./layout.ts";
 import type { EvictionState } from "./eviction/eviction_state.ts";
@@ -69,6 +70,32 @@ export interface StoreTotals {
   sharedNameBytes: number;
   schemas: number;
   schemaBytes: number;
+}
+
+export interface DiskTotals {
+  /** The number of all keys, including those whose values are in memory. */
+  entries: number;
+  /** The number and size of the values on disk. */
+  values: number;
+  valueBytes: number;
+  /** The memory that the keys of those values take. */
+  keyBytes: number;
+}
+
+export function diskTotals(shards: readonly Shard[]): DiskTotals {
+  const sum = (word: number) => shards.reduce((total, { words }) => total + words[word], 0);
+  return {
+    entries: sum(L.ENTRIES) - sum(L.FLUSHED_KEYS),
+    values: sum(L.DISK_VALUES),
+    valueBytes: sum(L.DISK_VALUE_KIB) * 1024 + sum(L.DISK_VALUE_REST),
+    keyBytes: sum(L.DISK_KEY_UNITS) * 8,
+  };
+}
+
+export function bytesOf(shard: Shard, ref: number): number {
+  const index = shard.words[L.INDEX_UNITS] * L.ACCOUNT_UNIT_BYTES /
+    Math.max(1, shard.words[L.ENTRIES]);
+  return entryBytes(shard, ref) + Math.round(Math.min(index, L.BUCKET_WORDS * 4));
 }
 
 export function entryCounts(

@@ -121,7 +121,7 @@ class History {
     this.#pick([
       () => clock.advance(this.#random.below(3000)),
       () => store.sweepAll(shard, clock.nowMs),
-      () => store.compactFully(shard),
+      () => store.compactor.compactFully(shard),
       () => store.cleanPlacements(shard),
       () => this.#random.below(8) === 0 && this.#mover?.moveBatch(),
       () => {

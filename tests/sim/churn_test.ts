@@ -47,7 +47,7 @@ Deno.test("memory per live byte is stable over cycles of fill, churn and expiry"
     }
     // Compact as the background task does, twenty times a second.
     for (let turn = 0; turn < TURNS; turn++) {
-      store.shards.forEach((each) => store.compactInBackground(each, endMs - 1));
+      store.shards.forEach((each) => store.compactor.compactInBackground(each, endMs - 1));
     }
     checkInvariants(store);
     const { usedBytes, freePageBytes } = store.totals();

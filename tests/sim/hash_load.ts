@@ -86,7 +86,7 @@ export class HashLoad {
     else if (kind < 950) this.#changeOwn(this.#own[random.below(OWN_HASHES)]);
     else if (kind < 970) this.#walk(number);
     else if (kind < 972) this.#removeShared(number);
-    else if (kind === 999) this.#store.reclaim(Date.now());
+    else if (kind === 999) this.#store.compactor.reclaim(Date.now());
     else this.#removePair(number);
   }
 

@@ -63,7 +63,7 @@ for (const type of Object.keys(WRITES)) {
       assert.ok(checkInvariants(store).remoteSlots > 0);
 
       assert.equal(await firstError(client, [REMOVALS[type], [add]]), "");
-      for (const shard of store.shards) store.compactFully(shard);
+      for (const shard of store.shards) store.compactor.compactFully(shard);
       checkInvariants(store);
       await client.command("DEL", "large", "other");
       assert.equal(checkInvariants(store).remoteSlots, 0);

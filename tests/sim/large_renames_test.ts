@@ -73,7 +73,7 @@ for (const kind of Object.keys(VALUE_BUILDERS)) {
     for (const other of Object.keys(VALUE_BUILDERS)) {
       await server.ask("DEL k0");
       await server.build(other, "k0", 200_000);
-      for (const shard of store.shards) store.compactFully(shard);
+      for (const shard of store.shards) store.compactor.compactFully(shard);
       checkInvariants(store);
     }
     assert.equal(await server.ask("SELECT 1", "PTTL k4"), 5000);

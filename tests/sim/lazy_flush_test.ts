@@ -134,7 +134,7 @@ class World {
     else if (choice < 13) await this.flush();
     else if (choice < 15) this.expire();
     else if (choice < 16) this.squeeze();
-    else this.store.compactBriefly(shards[below(shards.length)]);
+    else this.store.compactor.compactBriefly(shards[below(shards.length)]);
     await this.compare();
   }
 }
@@ -160,7 +160,7 @@ for (const [index, flags] of VARIANTS.entries()) {
     let pendingSteps = 0;
     for (let step = 1; step <= STEPS; step++) {
       await world.step();
-      if (store.hasPendingFrees) pendingSteps++;
+      if (store.compactor.hasPendingFrees) pendingSteps++;
       if (step % 10 === 0) checkInvariants(store);
       if (step === STEPS / 2) logged.snapshot(() => {});
       if (step % 100 === 0) assert.ok(logged.replayed(1, logged.path.clock.nowMs) === logged.state);
@@ -178,8 +178,8 @@ Deno.test("FLUSHDB serves other clients while it frees many keys, and then repli
   const sets = (count: number) => Array.from({ length: count }, (_, i) => ["SET", `${i}`, "v"]);
   await client.pipeline([["SELECT", "1"], ...sets(1000), ["SELECT", "0"], ...sets(100_000)]);
   const flushed = client.command("FLUSHDB");
-  assert.ok(engine.store.hasPendingFrees);
+  assert.ok(engine.store.compactor.hasPendingFrees);
   assert.equal(await new EngineClient(engine).command("DBSIZE"), 0);
   await flushed;
-  assert.equal(engine.store.hasPendingFrees, false);
+  assert.equal(engine.store.compactor.hasPendingFrees, false);
 });

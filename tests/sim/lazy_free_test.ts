@@ -98,7 +98,7 @@ for (const [kind, fill] of Object.entries(KINDS)) {
     for (let i = 0; i < 300; i++) access.put(`key ${i}`, new Uint8Array(100));
     checkInvariants(store);
     remove(access, "large");
-    for (let i = 0; i < 10_000; i++) store.compactInBackground(shard, 0);
+    for (let i = 0; i < 10_000; i++) store.compactor.compactInBackground(shard, 0);
     const left = store.account.usedBytes;
     assert.ok(left < empty + (full - empty) / 4, `${left} bytes of ${full}, ${empty} before`);
     checkInvariants(store);

@@ -153,7 +153,7 @@ for (const [what, lengthOf] of Object.entries(LENGTHS)) {
         else if (model.length > goal) {
           list.remove(at, Math.min(1 + random.below(60), model.length - at, model.length - goal));
         }
-        if (random.below(30) === 0) access.store.compactInBackground(shard, 0);
+        if (random.below(30) === 0) access.store.compactor.compactInBackground(shard, 0);
         if (random.below(600) === 0) list.compare(random);
       }
       list.compare(random);
@@ -197,7 +197,7 @@ Deno.test("a long range of a list is unlinked at once, and freed lazily", () => 
     list.compare(random);
     grow(model.length + 500);
     list.compare(random);
-    while (hasLazyFreeWork(shard)) access.store.compactInBackground(shard, 0);
+    while (hasLazyFreeWork(shard)) access.store.compactor.compactInBackground(shard, 0);
     list.compare(random);
   }
 });

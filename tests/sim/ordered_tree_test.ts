@@ -58,7 +58,9 @@ class Churn {
     const { access, random } = this, name = `string ${random.below(STRINGS)}`;
     if (random.below(3) === 0) access.put(name, this.#value);
     else access.remove(name);
-    if (random.below(20) === 0) access.store.compactInBackground(access.store.shards[0], 0);
+    if (random.below(20) === 0) {
+      access.store.compactor.compactInBackground(access.store.shards[0], 0);
+    }
   }
 }
 

@@ -103,7 +103,7 @@ for (const [what, memberOf] of Object.entries(MEMBERS)) {
         if (isRemoved && size > 0) {
           set.remove([...set.model][random.below(Math.min(size, 100))]);
         } else set.add(memberOf(random));
-        if (random.below(30) === 0) store.compactInBackground(shard, 0);
+        if (random.below(30) === 0) store.compactor.compactInBackground(shard, 0);
         if (step % 400 === 0) set.compare();
       }
       set.compare();

@@ -280,7 +280,7 @@ export class SharedMemoryLoad {
 
   #tidy(): void {
     const shards = this.#store.shards;
-    if (this.#random.below(4) === 0) this.#store.reclaim(Date.now());
+    if (this.#random.below(4) === 0) this.#store.compactor.reclaim(Date.now());
     else this.#store.sweep(shards[this.#random.below(shards.length)], 500, Date.now());
     this.#count("tidied");
   }

@@ -142,7 +142,7 @@ for (const [what, scoreOf] of Object.entries(SCORES)) {
         } else if (random.below(3) === 0 && size > 0) {
           set.put([...set.model.keys()][random.below(Math.min(size, 100))], scoreOf(random));
         } else set.put(memberOf(), scoreOf(random));
-        if (random.below(30) === 0) access.store.compactInBackground(shard, 0);
+        if (random.below(30) === 0) access.store.compactor.compactInBackground(shard, 0);
         if (random.below(800) === 0) set.compare(random);
         isDone = set.model.size === goal;
       }

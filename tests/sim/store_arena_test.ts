@@ -210,7 +210,7 @@ Deno.test("reclaim() compacts until values of another size fit almost as in a fr
     }
     let count = 0, rounds = 0;
     do count += fillToLimit(access, after, `new-${rounds}-`); while (
-      access.store.reclaim(0) && ++rounds < 10_000
+      access.store.compactor.reclaim(0) && ++rounds < 10_000
     );
     const expected = fillToLimit(fresh, after, "new-0-");
     checkInvariants(access.store);

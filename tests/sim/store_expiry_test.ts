@@ -230,14 +230,14 @@ Deno.test("compactInBackground() pauses during mass expiry, and resumes afterwar
   }
   for (let i = 1; i < count; i += 3) access.remove(`key ${i}`);
   const moved = () => store.totals().recordsMoved, before = moved();
-  store.compactInBackground(shard, stormMs + 1000);
+  store.compactor.compactInBackground(shard, stormMs + 1000);
   assert.equal(moved(), before, "a second behind");
-  store.compactInBackground(shard, stormMs + 1);
+  store.compactor.compactInBackground(shard, stormMs + 1);
   assert.ok(moved() > before, "what expired just now is no storm");
   const between = moved();
   sweepAll(access, stormMs + 1000);
   assert.equal(moved(), between, "nor does the sweep move any");
-  store.compactInBackground(shard, stormMs + 1000);
+  store.compactor.compactInBackground(shard, stormMs + 1000);
   assert.ok(moved() > between);
   assert.equal(entryCount(access), count / 3);
   checkInvariants(store);

@@ -174,13 +174,13 @@ for (const [memory, maxmemoryBytes] of [["free", 2 ** 25], ["full", 3 * 2 ** 20]
           else if (roll < 7) model.expire(field(), expiry(), nowMs);
           else if (roll < 10) model.remove(field(), nowMs);
           else if (roll < 11) store.sweep(shard, 64, nowMs);
-          else store.compactBriefly(shard);
+          else store.compactor.compactBriefly(shard);
         }
         model.compare(nowMs);
         if (checkInvariants(store).fields > model.live(nowMs).length) backlogs++;
       }
       store.sweepAll(shard, nowMs);
-      store.compactFully(shard);
+      store.compactor.compactFully(shard);
       assert.equal(checkInvariants(store).fields, model.live(nowMs).length, `seed ${SEED}`);
     }
     assert.ok(backlogs > 0, `${backlogs} backlogs with seed ${SEED}`);
@@ -297,7 +297,7 @@ Deno.test("compaction moves parts out of sparse pages and relinks them", () => {
   for (let i = 0; i < 160; i++) if (i % 4 !== 0) access.remove(`hash:${i}`);
   const [shard] = access.store.shards, before = access.store.totals().recordsMoved;
   for (let round = 0; round < 60; round++) {
-    access.store.reclaim(0);
+    access.store.compactor.reclaim(0);
     const model = models[random.below(40) * 4];
     model.set(bytesOf(`field:${random.below(300)}`), random.bytes(random.below(60)), 0);
     if (round % 10 === 0) checkInvariants(access.store);
@@ -326,7 +326,7 @@ Deno.test("compaction moves a large hash's leaves, and deleting it frees everyth
   }
   const before = leaves();
   for (let i = 0; i < strings; i++) if (i % 8 !== 0) access.remove(`string:${i}`);
-  for (let round = 0; round < 100; round++) store.reclaim(0);
+  for (let round = 0; round < 100; round++) store.compactor.reclaim(0);
   const moved = leaves().filter((leaf, index) => leaf !== before[index]).length;
   assert.ok(moved > 0, "no leaf has moved");
   checkInvariants(store);

@@ -217,7 +217,7 @@ Deno.test("a long pending list is unlinked at once with its group or consumer, a
     if (isConsumer) each.groups.get("many")!.clear();
     else each.groups.delete("many");
     each.compare();
-    while (hasLazyFreeWork(shard)) access.store.compactInBackground(shard, 0);
+    while (hasLazyFreeWork(shard)) access.store.compactor.compactInBackground(shard, 0);
     each.compare();
   }
 });

@@ -110,7 +110,7 @@ export class SweptServer {
     if (!this.#isBuilt) await this.#build();
     if (!this.#hasOtherKeys) await this.#client.send(this.#otherKeys);
     this.#hasOtherKeys = true;
-    for (const shard of this.#store.shards) this.#store.compactFully(shard);
+    for (const shard of this.#store.shards) this.#store.compactor.compactFully(shard);
     await this.#run("COPY d k");
     await this.#run(this.dataset.reset ?? "");
     this.#logged.path.clock.advance(1000);

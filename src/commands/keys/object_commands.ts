@@ -123,7 +123,7 @@ const PURGE_ROUNDS_MAX = 8;
 
 /** MEMORY PURGE: compacts fragmented memory. */
 function purge(c: CommandContext): void {
-  for (let round = 0; round < PURGE_ROUNDS_MAX && c.store.reclaim(c.nowMs); round++);
+  for (let round = 0; round < PURGE_ROUNDS_MAX && c.store.compactor.reclaim(c.nowMs); round++);
   c.reply.ok();
 }
 

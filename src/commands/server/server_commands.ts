@@ -47,7 +47,7 @@ function flush(all: boolean): (c: CommandContext) => void {
 
 function* freeFlushedKeys(store: Store): Work<Finish> {
   for (const shard of store.shards) {
-    while (store.freeBriefly(shard)) yield null;
+    while (store.compactor.freeBriefly(shard)) yield null;
   }
   return (reply) => reply.ok();
 }

@@ -102,6 +102,12 @@ export function earliestExpiryMs(shard: Shard): number {
   return earliestBound(shard.bounds, shard.boundsThird, topLevelNodes(shard));
 }
 
+/** Returns whether the shard may have expired keys or fields. If it returns false, there are none. */
+export function isDue(shard: Shard, nowMs: number): boolean {
+  const earliestMs = earliestExpiryMs(shard);
+  return earliestMs !== 0 && earliestMs <= nowMs;
+}
+
 /**
  * Returns the first bucket in `[from, end)` that may have a key expiring by `untilMs`, or `end`.
  * The read lock is sufficient.

@@ -16,6 +16,12 @@ import { noteChange } from "../shared_state/watch_table.ts";
 import type { FieldTest } from "../hash/field_expiry.ts";
 import { grown } from "../../bytes/grown_array.ts";
 
+/**
+ * Keys examined for expiry per lock acquisition when memory is full. A long hold is acceptable
+ * then, because writers are waiting for memory anyway.
+ */
+export const SWEEP_ENTRIES = 4096;
+
 /** Selects the expired keys and hash fields that must stay while a WAL is replayed. */
 export interface SweepFilter {
   keepsKey(hash: number): boolean;

@@ -83,7 +83,7 @@ export class BackgroundEviction {
   /** Runs one step of background work for a shard. Returns whether more remains. */
   runStep(shard: Shard): boolean {
     if (hasPendingFrees(shard)) {
-      this.#store.compactInBackground(shard, this.#choice.nowMs);
+      this.#store.compactor.compactInBackground(shard, this.#choice.nowMs);
       return true;
     }
     convertClocks(this.#store, this.#choice, shard);
@@ -96,7 +96,7 @@ export class BackgroundEviction {
     this.#maintainAdmission(shard);
     const state = this.#store.eviction[shard.number].words;
     rejuvenateClocks(shard, state, this.#store.accessClock.tick);
-    this.#store.compactInBackground(shard, this.#choice.nowMs);
+    this.#store.compactor.compactInBackground(shard, this.#choice.nowMs);
     if (this.#victims.isDiskReady) return false;
     const words = shard.words;
     const { account } = this.#store;

@@ -1,4 +1,5 @@
 // The interfaces through which eviction uses the store and the WAL.
+import type { Compactor } from "../compactor.ts";
 import type { Shard } from "../shard.ts";
 import type { AccessClock } from "./access_clock.ts";
 import type { Account } from "../memory/account.ts";
@@ -31,13 +32,13 @@ export interface EvictableStore {
   readonly accessClock: AccessClock;
   readonly ruleState: RuleState;
   readonly disk: DiskState;
+  readonly compactor: Compactor;
   readonly eviction: readonly EvictionState[];
   lockWrite(shard: Shard): void;
   unlockWrite(shard: Shard): void;
   isDue(shard: Shard, nowMs: number): boolean;
   tryHold(shard: Shard): boolean;
   release(shard: Shard): void;
-  compactInBackground(shard: Shard, nowMs: number): void;
   moveRecords(shard: Shard, movesMax: number): void;
   hashOfRecord(shard: Shard, ref: number): number;
   useRules(rules: CacheRules): void;

@@ -15,7 +15,7 @@ interface PackedStore {
   readonly shards: readonly Shard[];
   enterWrite(shard: Shard): void;
   leaveWrite(shard: Shard): void;
-  compactBriefly(shard: Shard): boolean;
+  readonly compactor: { compactBriefly(shard: Shard): boolean };
 }
 
 export class PackingSchedule {
@@ -70,7 +70,7 @@ export class PackingSchedule {
     this.shard = this.#pass!.next().value ?? null;
     store.leaveWrite(shard);
     // The rows leave free slots all over their old pages.
-    if (scan.freedBytes > freedBytes) store.compactBriefly(shard);
+    if (scan.freedBytes > freedBytes) store.compactor.compactBriefly(shard);
     if (this.shard === null) this.#end();
   }
 

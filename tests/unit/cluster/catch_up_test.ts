@@ -29,7 +29,7 @@ Deno.test("a replica and a starting node expire keys without the help of their w
     await primary.committed();
     cluster.clock.advance(1000);
     primary.clusterState.slots.announceClock(0, 1, cluster.clock.nowMs);
-    primary.store.reclaim(cluster.clock.nowMs);
+    primary.store.compactor.reclaim(cluster.clock.nowMs);
   }
   const { sequence } = primary.node.member.last;
   for (const each of [replica, await add()]) {

@@ -131,7 +131,7 @@ function runModel(seed: number, shardCount: number, maxmemoryBytes: number, step
     else if (kind < 80) pair.remove(name, database);
     else if (kind < 88) pair.expire(name, database, expiresAtMs);
     else if (kind < 99) pair.get(name, database);
-    else access.store.reclaim(pair.nowMs);
+    else access.store.compactor.reclaim(pair.nowMs);
     pair.nowMs += random.below(3);
     if (step % 1000 === 0) pair.compareAll();
     if (step % 2500 === 0) pair.flush(random.below(DATABASE_COUNT));
@@ -224,7 +224,9 @@ Deno.test("reclaim() frees expired keys when memory has run out", () => {
   }
   const used = access.store.account.usedBytes;
   let isFreeing = true;
-  for (let rounds = 0; isFreeing && rounds < 1000; rounds++) isFreeing = access.store.reclaim(100);
+  for (let rounds = 0; isFreeing && rounds < 1000; rounds++) {
+    isFreeing = access.store.compactor.reclaim(100);
+  }
   checkInvariants(access.store);
   assert.equal(access.store.entryCounts(0).entries, Math.floor(stored / 2));
   const left = access.store.account.usedBytes;

@@ -16,6 +16,6 @@ Deno.test("the fields of a large hash expire in waves, in HLEN at once and in me
     assert.match(hash.run("INFO stats"), new RegExp(`expired_subkeys:${12_000 - left} `));
     hash.run("HSET h f200 2");
   }
-  for (const shard of store.shards) store.compactFully(shard);
+  for (const shard of store.shards) store.compactor.compactFully(shard);
   assert.ok(store.account.usedBytes < usedBytes);
 });

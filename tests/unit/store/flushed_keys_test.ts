@@ -38,7 +38,7 @@ Deno.test("hideDatabase() reads no key, and a background step frees a bounded nu
   );
   assert.deepEqual(store.entryCounts(1), { entries: 0, expiring: 0 });
   assert.equal(pendingOf(store), KEYS);
-  for (let before = KEYS; store.freeBriefly(shard); before = pendingOf(store)) {
+  for (let before = KEYS; store.compactor.freeBriefly(shard); before = pendingOf(store)) {
     assert.ok(before - pendingOf(store) < 300);
   }
   assert.equal(store.totals().lazyFreed, KEYS);
@@ -90,7 +90,7 @@ Deno.test("flushed keys neither expire nor are evicted", () => {
   const evictor = new Evictor(store, null);
   evictor.begin(ALLKEYS_LRU, 0, false);
   store.lockWrite(shard);
-  while (store.hasPendingFrees) evictor.evict(shard, 16);
+  while (store.compactor.hasPendingFrees) evictor.evict(shard, 16);
   store.unlockWrite(shard);
   assert.equal(store.totals().evicted, 0);
 });

@@ -227,7 +227,7 @@ Deno.test("compaction moves the parts of a new type without corrupting its value
     for (let i = 0; i < 600; i++) assert.ok(bags.put(`bag-${i}`, [[i, 0], [i + 1, 0], [i + 2, 0]]));
     for (let i = 0; i < 600; i++) if (i % 4 !== 0) access.remove(`bag-${i}`);
     const { store } = access, before = store.totals();
-    for (let turn = 0; turn < 200; turn++) store.compactInBackground(bags.shard, 0);
+    for (let turn = 0; turn < 200; turn++) store.compactor.compactInBackground(bags.shard, 0);
     const after = store.totals();
     assert.ok(after.recordsMoved > before.recordsMoved + 100, `${after.recordsMoved} moved`);
     assert.ok(after.pageBytes < before.pageBytes, `${after.pageBytes} of ${before.pageBytes}`);

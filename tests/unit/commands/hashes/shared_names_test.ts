@@ -88,7 +88,7 @@ Deno.test("a schema is freed with its last row, however that goes", async () => 
     await writeRows(client, 200, write);
     for (const shard of store.shards) {
       store.sweepAll(shard, path.clock.nowMs + 10);
-      store.compactFully(shard);
+      store.compactor.compactFully(shard);
     }
     const { schemas, schemaBytes, sharedNameBytes } = store.totals();
     assert.deepEqual([schemas, schemaBytes, sharedNameBytes], [0, 0, 0], ending);

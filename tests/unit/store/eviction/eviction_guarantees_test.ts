@@ -178,7 +178,7 @@ Deno.test("a small write evicts nothing while expired or flushed keys hold memor
     assert.ok(cache.evictor.reclaim(1000, true));
     cache.store.account.endReserve();
     cache.evictor.finishPending();
-    assert.equal(cache.store.hasPendingFrees, false);
+    assert.equal(cache.store.compactor.hasPendingFrees, false);
     assert.deepEqual(cache.missing(live), []);
   }
 });
