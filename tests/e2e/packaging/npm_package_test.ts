@@ -69,20 +69,14 @@ Deno.test({
           );
           using client = await connect(port);
           assert.equal(plain(await client.command("EVAL", "return 6 * 7", "0")), 42);
-          await loadTable(folder, [mayfly], port);
+          assert.match(String(await ask({ port }, "INFO", "server")), /^runtime:Deno/m);
         }),
         { success: true, code: 0, signal: null },
       );
       await t.step({
-        name: "MAYFLY_RUNTIME=node selects Node.js although Deno is installed",
+        name: "it loads and serves a table on the runtime that MAYFLY_RUNTIME selects",
         ...needsNodeRuntime(),
-        async fn() {
-          const words = ["MAYFLY_RUNTIME=node", findNode().path, mayfly];
-          await serve(folder, "env", words, async (port) => {
-            using client = await connect(port);
-            assert.match(String(plain(await client.command("INFO", "server"))), /^runtime:Node/m);
-          });
-        },
+        fn: () => serveTableOnBothRuntimes(folder),
       });
       // It runs a shell that runs the launcher, and ends as that does.
       assert.equal((await serve(folder, "npx", ["mayfly"], async () => {})).success, false);
@@ -156,18 +150,25 @@ Deno.test({
     using folder = new DataDirectory();
     const flags = ["--prefer-offline", "--no-audit", "--no-fund"];
     await run("npm", ["install", ...flags, `git+${pathToFileURL(ROOT)}`], folder.path);
-    for (const runtime of ["deno", "node"]) {
-      const words = [`MAYFLY_RUNTIME=${runtime}`, findNode().path, "node_modules/.bin/mayfly"];
-      await serve(folder.path, "env", words, async (port) => {
-        await loadTable(folder.path, words, port);
-        const info = String(await ask({ port }, "INFO", "server"));
-        assert.match(info, new RegExp(`^runtime:${runtime}`, "im"));
-      });
-    }
+    await serveTableOnBothRuntimes(folder.path);
   },
 });
 
-/** Has the command `mayfly` load a Parquet file in `cwd` as hashes and as a table, and reads both. */
+/** On each runtime, has the package in `cwd` load a table, and serve its file after a restart. */
+async function serveTableOnBothRuntimes(cwd: string): Promise<void> {
+  for (const runtime of ["deno", "node"]) {
+    const words = [`MAYFLY_RUNTIME=${runtime}`, findNode().path, "node_modules/.bin/mayfly"];
+    const flags = ["--data-dir", `data-${runtime}`];
+    await serve(cwd, "env", words, (port) => loadTable(cwd, words, port), flags);
+    await serve(cwd, "env", words, async (port) => {
+      await assertTable(port);
+      const info = String(await ask({ port }, "INFO", "server"));
+      assert.match(info, new RegExp(`^runtime:${runtime}`, "im"));
+    }, flags);
+  }
+}
+
+/** Has the command `mayfly` load hashes from a file in `cwd` and a table from S3, and reads both. */
 async function loadTable(
   cwd: string,
   mayfly: readonly string[],
@@ -190,6 +191,10 @@ async function loadTable(
     .map(([name, value]) => `${name}=${value}`);
   const load = ["table", "load", "users", "s3://bucket/users", "--key", "id", "-p", `${port}`];
   await run("env", [...flags, ...variables, ...mayfly, ...load], cwd);
+  await assertTable(port);
+}
+
+async function assertTable(port: number): Promise<void> {
   assert.deepEqual(
     await ask({ port }, "TABLE.GET", "users", "IDS", "7", "8"),
     [["spend", "1.5"], null],
@@ -202,10 +207,11 @@ async function serve(
   program: string,
   words: readonly string[],
   use: (port: number) => Promise<void>,
+  flags: readonly string[] = ["--persistence", "off"],
 ): Promise<Deno.CommandStatus> {
   const port = freePort();
   const started = new Deno.Command(program, {
-    args: [...words, "serve", "--port", `${port}`, "--http-port", "0", "--persistence", "off"],
+    args: [...words, "serve", "--port", `${port}`, "--http-port", "0", ...flags],
     cwd,
     env: DEFAULT_RUNTIME,
     stdin: "null",
@@ -228,10 +234,11 @@ async function serve(
   return end;
 }
 
+/** Returns true once the server has loaded its data. */
 async function answers(port: number): Promise<boolean> {
   try {
     using client = await connect(port);
-    return plain(await client.command("PING")) === "+PONG";
+    return typeof plain(await client.command("DBSIZE")) === "number";
   } catch {
     return false;
   }
