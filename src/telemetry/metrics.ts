@@ -78,6 +78,8 @@ const PROXY_MISSES_BYTES = 2 * 2 ** 20, PROXY_LOGGED_BYTES = 3 * 64 * 4;
 const PROXY_AWAITED_BYTES = 1024 * 4;
 /** Each of the proxy's sets has far more slots than recent members, so that few are displaced. */
 const PROXY_SET_BYTES = 65_536 * 4;
+/** The set of stored keys gets a member for each input of a batch. */
+const PROXY_STORED_BYTES = 8 * PROXY_SET_BYTES;
 /** Enough for about 11,000 pairs of a client and a model that are in use at once. */
 const PROXY_GATES_BYTES = 2 * 2 ** 20;
 /** Enough for about 1,000 model servers. */
@@ -154,7 +156,7 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
       misses: new SharedArrayBuffer(PROXY_MISSES_BYTES),
       logged: new SharedArrayBuffer(PROXY_LOGGED_BYTES),
       awaited: new SharedArrayBuffer(PROXY_AWAITED_BYTES),
-      stored: new SharedArrayBuffer(PROXY_SET_BYTES),
+      stored: new SharedArrayBuffer(PROXY_STORED_BYTES),
       proven: new SharedArrayBuffer(PROXY_SET_BYTES),
       audits: new SharedArrayBuffer(PROXY_SET_BYTES),
       refused: new SharedArrayBuffer(PROXY_SET_BYTES),

@@ -6,6 +6,7 @@ import type { Forwarded, Storing } from "../outcomes/outcome.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
 import { ageS } from "../store/cache_entry.ts";
 import { joinAnswer } from "./batch_answer.ts";
+import { batchReason } from "./batch_reason.ts";
 import type { BatchSlots, Slot } from "./batch_slots.ts";
 import { cachedEnvelope, type Envelope } from "./envelope.ts";
 import { roundedSize } from "./output_entries.ts";
@@ -120,11 +121,9 @@ export class BatchOutcome {
   }
 
   #missReason(): string {
-    if (this.request.directives.refreshes) return "request";
-    // The explanation is about the first input, which did not miss if another call has supplied it.
     const [{ output, isComputed }] = this.slots.distinct;
     const isShared = output !== null && !isComputed;
-    return isShared || this.cause === "partial" ? "new" : this.parts.explain(this.request);
+    return batchReason(this.parts, this.request, this.slots, isShared || this.cause === "partial");
   }
 
   get #savedCount(): number {

@@ -10,6 +10,7 @@ import type { CacheResult } from "../policy/cacheable_request.ts";
 import { flows } from "../policy/shape_check.ts";
 import { CACHED_BYTES_MAX } from "../resources/proxy_limits.ts";
 import type { AnswerHead } from "../upstream/upstream.ts";
+import { batchReason } from "./batch_reason.ts";
 import { type Batch, RequestCall } from "./request_call.ts";
 
 export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
@@ -71,7 +72,7 @@ export class BatchProbe extends RequestCall<CacheResult> implements CallOwner {
   }
 
   #reason(): string {
-    if (this.request.directives.refreshes) return "request";
-    return this.batch.slots.present().length > 0 ? "new" : this.parts.explain(this.request);
+    const { slots } = this.batch;
+    return batchReason(this.parts, this.request, slots, slots.present().length > 0);
   }
 }

@@ -19,6 +19,8 @@ interface OwnSlot {
   /** The position of the first input with this key. */
   readonly position: number;
   output: Output | null;
+  /** Whether the lookup has missed an output that was stored before. */
+  isLost: boolean;
   /** Whether this batch has sent the input to the model. */
   isSent: boolean;
   /** Whether this batch has computed the output. */
@@ -42,6 +44,8 @@ export class BatchSlots {
   droppedBytes = 0;
   /** The hash of the request without its inputs. */
   restHash: string = "";
+  /** Whether a stored output was older than the request allows. */
+  hasFoundOutdated: boolean = false;
   #dropped: readonly OwnSlot[] = [];
   readonly #parts: ProxyParts;
   readonly #request: CacheableRequest;
@@ -68,6 +72,7 @@ export class BatchSlots {
         storedKey: key,
         position,
         output: null,
+        isLost: false,
         isSent: false,
         isComputed: false,
         discardedAtMs: -1,
@@ -136,9 +141,9 @@ export class BatchSlots {
   /** Fills slots from the store. Returns what has kept it from reading them, or null. */
   async read(slots: readonly Slot[], isLookup: boolean): Promise<ReadRefusal | null> {
     let refusal = await this.#read(slots, slots.map(({ key }) => key), isLookup);
-    const absent = this.missing(slots);
+    const absent: OwnSlot[] = this.missing(slots);
     if (refusal !== null || absent.length === 0) return refusal;
-    if (isLookup) this.#request.wasStored = this.#parts.storedKeys.has(this.distinct[0].key);
+    for (const slot of isLookup ? absent : []) slot.isLost = this.#parts.storedKeys.has(slot.key);
     for (const keys of await this.formerKeys(absent)) {
       if (await this.#read(absent, keys, false, isLookup) === "memory") refusal = "memory";
     }
@@ -189,7 +194,9 @@ export class BatchSlots {
       allowsReplica,
       wants: (i) => slots[i].output === null,
       take: (i, output) => {
-        if (judgeEntry(versions, this.#request, output, slots[i].discardedAtMs) !== "hit") return;
+        const verdict = judgeEntry(versions, this.#request, output, slots[i].discardedAtMs);
+        this.hasFoundOutdated ||= verdict === "outdated";
+        if (verdict !== "hit") return;
         slots[i].output = output;
         slots[i].storedKey = keys[i];
       },

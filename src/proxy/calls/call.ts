@@ -247,7 +247,7 @@ export class Call implements AnswerSink, Swept {
         (await store.update(good, "renew")).includes("lapsed");
       const count = await store.write(good, entries);
       if (isReplaced) return this.#end("unstored");
-      if (count > 0) this.#parts.storedKeys.add(good[0].key);
+      for (const { key } of count > 0 ? good : []) this.#parts.storedKeys.add(key);
       if (faultyKeys?.size) obstacle = "incomplete";
       else if (count + keptCount < this.#keys.length) obstacle = "store";
       else if (entries.formerKeys.length > 0) await store.delete(entries.formerKeys);

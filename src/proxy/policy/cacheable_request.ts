@@ -29,7 +29,7 @@ export interface CacheableRequest extends RequestKind, ParsedBody {
   readonly revalidateMs: number;
   /** Whether it must not hit, because the upstream has refused its credentials. */
   readonly isRefused: boolean;
-  /** Whether its first key was in `storedKeys` when it missed. */
+  /** Whether one of its missing keys was in `storedKeys` when it missed. */
   wasStored: boolean;
 }
 

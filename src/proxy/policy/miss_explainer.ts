@@ -83,12 +83,13 @@ export class MissExplainer {
     if (request.version.hasFoundRetired) return "version";
     // An equal request was not necessarily stored, if the model may not be called.
     const unrecorded = request.directives.onlyIfCached ? "unrecorded" : null;
+    if (request.wasStored && unrecorded === null) return "gone";
     if (earlier === null) return unrecorded ?? "new";
     const labels = [...new Set([...values.keys(), ...earlier.keys()])]
       .filter((name) => values.get(name) !== earlier.get(name))
       .map((name) => this.#labels.get(name)?.split(" ") ?? [])
       .map((label) => this.#isKeyed(label, request.report.path) ? ["keyed", label[1]] : label);
-    if (labels.length === 0) return unrecorded ?? (request.wasStored ? "gone" : "unstored");
+    if (labels.length === 0) return unrecorded ?? "unstored";
     const kind = KINDS.find((each) => labels.some((label) => label[0] === each));
     const names = labels.filter((label) => label[0] === kind).flatMap((label) => label.slice(1));
     return kind === undefined ? "new" : [kind, ...names.sort().slice(0, NAMED_MAX)].join(" ");

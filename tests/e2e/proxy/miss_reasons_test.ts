@@ -92,6 +92,21 @@ Deno.test("the proxy explains misses", async (t) => {
       });
     },
 
+    async "a batch is explained by a lost or outdated input at any position"() {
+      const embed = (input: string[], headers = {}) => statusOf({ input }, headers, EMBEDDINGS);
+      await embed(["k1", "k2", "k3", "k4"]);
+      await proxy.command("FLUSHALL");
+      await embed(["k5", "k2"]);
+      await embed(["k5", "k6", "k3"]);
+      assert.deepEqual(await reasons(), { new: 1, gone: 2 });
+      await embed(["k5", "k7"]);
+      assert.deepEqual(await reasons(), { new: 2, gone: 2 });
+      clock.advance(5000);
+      await embed(["k8"]);
+      await embed(["k8", "k5"], { "cache-control": "max-age=2" });
+      assert.deepEqual(await reasons(), { new: 3, gone: 2, request: 1 });
+    },
+
     async "concurrent batches with the same first input are not repeated requests"() {
       const release = model.hold();
       const answers = [];
