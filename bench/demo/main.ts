@@ -57,6 +57,8 @@ async function run(): Promise<void> {
 
 async function sendTraffic(setup: Setup, walPath: string): Promise<void> {
   const { proxy, server } = setup;
+  // The PINGs that waited for the server's start were counted as errors.
+  await proxy.command("CONFIG", "RESETSTAT");
   await using _retrieval = await startRetrieval(server.port, stop.signal);
   await compare(setup, walPath);
   if (Deno.stdout.isTerminal()) {

@@ -33,6 +33,7 @@ Deno.test("on a terminal the demo serves until Ctrl-C, without a banner", need, 
   assert.equal(await page.locator("#banner").textContent(), "");
   assert.ok(await page.locator("#upstream-failures").isHidden());
   await goTo(page, "Overview");
+  await untilText(page.locator("#tile-requests .detail"), /^no failed commands$/);
   await untilText(page.getByRole("group", { name: "WAL: records per write" }), /size\d/);
   await untilText(page.getByRole("group", { name: "WAL: fsync time" }), /mean\d/);
   assert.deepEqual(errors, []);
