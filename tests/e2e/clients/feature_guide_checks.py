@@ -1,4 +1,4 @@
-# Runs the imports of docs/features.md in the current folder, on a table with every type of column.
+# Runs the imports of docs/hashes.md in the current folder, on a table with every type of column.
 import datetime
 import decimal
 import json
@@ -15,7 +15,7 @@ import redis
 from numpy.testing import assert_array_equal
 
 PORT = os.environ["GUIDE_PORT"]
-PAGE = (pathlib.Path(__file__).parents[3] / "docs" / "features.md").read_text("utf-8")
+PAGE = (pathlib.Path(__file__).parents[3] / "docs" / "hashes.md").read_text("utf-8")
 IMPORT, REFRESH = re.findall(r"^mayfly import .*", PAGE, re.M)
 ROW_COUNT = 4500
 

@@ -1,5 +1,5 @@
 // suite: long
-// The imports of docs/features.md keep a DataFrame's values, if they are read as that page says.
+// The imports of docs/hashes.md keep a DataFrame's values, if they are read as that page says.
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { needsPlatform, pythonWith } from "../../support/needs.ts";

@@ -21,13 +21,16 @@ Deno.test("the guide's tests replay from a clone, in another order", NEEDS, asyn
     MAYFLY_HTTP_PORT: `${freePort()}`,
     MAYFLY_PROXY_PORT: `${freePort()}`,
   };
-  const page = readPage("docs/recordings.md")
-    .replaceAll(":11434", `:${ollama.port}`)
-    .replaceAll(":7171", `:${ports.MAYFLY_HTTP_PORT}`)
-    .replaceAll(":7272", `:${ports.MAYFLY_PROXY_PORT}`)
-    .replaceAll("python3", `"${pythonWith("openai")}" -B`)
-    .replaceAll("mayfly serve", `"$DENO" '${mayflyArguments().join("' '")}' serve`);
-  const [record, agent, totals, script, miss] = page.matchAll(/^```\w+\n(.*?)\n```/gms).map((
+  const readLocal = (path: string): string =>
+    readPage(path)
+      .replaceAll(":11434", `:${ollama.port}`)
+      .replaceAll(":7171", `:${ports.MAYFLY_HTTP_PORT}`)
+      .replaceAll(":7272", `:${ports.MAYFLY_PROXY_PORT}`)
+      .replaceAll("python3", `"${pythonWith("openai")}" -B`)
+      .replaceAll("mayfly serve", `"$DENO" '${mayflyArguments().join("' '")}' serve`);
+  const page = readLocal("docs/recordings.md");
+  const agent = readLocal("examples/test_agent.py");
+  const [record, totals, script, miss] = page.matchAll(/^```\w+\n(.*?)\n```/gms).map((
     [, block],
   ) => block);
   const run = async (folder: string, commands: string, exitCode = 0): Promise<string> => {

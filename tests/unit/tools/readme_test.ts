@@ -141,17 +141,15 @@ Deno.test("the README has at most 150 lines, and its two commands on the first s
   }
 });
 
-Deno.test("the README's results name their settings, and the benchmarks' command and peers", () => {
+Deno.test("the README's results name their settings, and the benchmarks' peer", () => {
   const [results] = /^## Results$[^]*?^## /m.exec(readPage("README.md"))!;
   const benchmarks = readPage("docs/reference/benchmarks.md");
   for (const term of ["default settings", "`everysec`", "p99", "proxy", "break-even"]) {
     assert.ok(results.includes(term), term);
   }
   assert.match(results, /\]\(docs\/results\.svg\)/);
-  const [command] = /deno task bench:peers --only defaults[^`]*/.exec(results)!;
-  assert.ok(benchmarks.includes(command), "the commands differ");
-  const peers = new Set(results.match(/(Redis|Valkey) \d+\.\d+/g));
-  assert.ok(benchmarks.includes([...peers].join(" and ")), "the peers' versions differ");
+  const [peer] = /Redis \d+\.\d+/.exec(results)!;
+  assert.ok(benchmarks.includes(`The peers are ${peer}`), "the peer's version differs");
 });
 
 function isFile(path: string): boolean {
