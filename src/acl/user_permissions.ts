@@ -167,6 +167,14 @@ export class UserPermissions {
     return this.#selectors.some((selector) => allowsCommand(selector, name));
   }
 
+  /** Whether the write command `name` may change any key at all. */
+  mayChangeSomeKey(name: string): boolean {
+    return this.#selectors.some((selector) =>
+      allowsCommand(selector, name) &&
+      (selector.hasAllKeys || selector.keys.some(({ writes }) => writes))
+    );
+  }
+
   /** Whether the user may subscribe or publish to a channel, or subscribe to a pattern. */
   mayUseChannel(channel: Uint8Array, isPattern: boolean): boolean {
     return this.#selectors.some((selector) => selector.mayUseChannel(channel, isPattern));

@@ -35,6 +35,7 @@ import keyApi from "./page/key_api.js" with { type: "text" };
 import keyBrowser from "./page/key_browser.js" with { type: "text" };
 import keyList from "./page/key_list.js" with { type: "text" };
 import keyPanel from "./page/key_panel.js" with { type: "text" };
+import keyTexts from "./page/key_texts.js" with { type: "text" };
 import keyTree from "./page/key_tree.js" with { type: "text" };
 import memoryNotice from "./page/memory_notice.js" with { type: "text" };
 import modelCalls from "./page/model_calls.js" with { type: "text" };
@@ -47,6 +48,7 @@ import prefixTree from "./page/prefix_tree.js" with { type: "text" };
 import decimalWords from "./page/decimal_words.js" with { type: "text" };
 import proxyEntry from "./page/proxy_entry.js" with { type: "text" };
 import queryRates from "./page/query_rates.js" with { type: "text" };
+import readSchedule from "./page/read_schedule.js" with { type: "text" };
 import replyTexts from "./page/reply_texts.js" with { type: "text" };
 import restartNotice from "./page/restart_notice.js" with { type: "text" };
 import sampleColumns from "./page/sample_columns.js" with { type: "text" };
@@ -60,6 +62,7 @@ import tablesPage from "./page/tables_page.js" with { type: "text" };
 import tiles from "./page/tiles.js" with { type: "text" };
 import upstreamNotice from "./page/upstream_notice.js" with { type: "text" };
 import timeMarks from "./page/time_marks.js" with { type: "text" };
+import userAccess from "./page/user_access.js" with { type: "text" };
 import userPages from "./page/user_pages.js" with { type: "text" };
 import valueTexts from "./page/value_texts.js" with { type: "text" };
 import vectors from "./page/vectors.js" with { type: "text" };
@@ -106,6 +109,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/key_browser.js": [SCRIPT, keyBrowser],
   "/dashboard/key_list.js": [SCRIPT, keyList],
   "/dashboard/key_panel.js": [SCRIPT, keyPanel],
+  "/dashboard/key_texts.js": [SCRIPT, keyTexts],
   "/dashboard/key_tree.js": [SCRIPT, keyTree],
   "/dashboard/memory_notice.js": [SCRIPT, memoryNotice],
   "/dashboard/model_calls.js": [SCRIPT, modelCalls],
@@ -118,6 +122,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/decimal_words.js": [SCRIPT, decimalWords],
   "/dashboard/proxy_entry.js": [SCRIPT, proxyEntry],
   "/dashboard/query_rates.js": [SCRIPT, queryRates],
+  "/dashboard/read_schedule.js": [SCRIPT, readSchedule],
   "/dashboard/reply_texts.js": [SCRIPT, replyTexts],
   "/dashboard/restart_notice.js": [SCRIPT, restartNotice],
   "/dashboard/sample_columns.js": [SCRIPT, sampleColumns],
@@ -131,6 +136,7 @@ export const DASHBOARD_FILES: Readonly<Record<string, readonly [type: string, te
   "/dashboard/tiles.js": [SCRIPT, tiles],
   "/dashboard/upstream_notice.js": [SCRIPT, upstreamNotice],
   "/dashboard/time_marks.js": [SCRIPT, timeMarks],
+  "/dashboard/user_access.js": [SCRIPT, userAccess],
   "/dashboard/user_pages.js": [SCRIPT, userPages],
   "/dashboard/value_texts.js": [SCRIPT, valueTexts],
   "/dashboard/vectors.js": [SCRIPT, vectors],

@@ -8,13 +8,16 @@ import { type DashboardFeed, roundedForMinute, sampleColumns } from "./dashboard
 const DASHBOARD_SLOW_LOG_TICKS = 5;
 
 /** Sent in place of the data to a user without the permission for CONFIG GET or SLOWLOG GET. */
-const NO_PARAMETERS = "[]";
+const NO_PARAMETERS = "null";
 const NO_SLOW_LOG = '{"count":0,"slowerThanUs":-1,"entries":[],"isDenied":true}';
+/** The commands with which the Keys page writes. It offers only those that its user may run. */
+const KEY_WRITES: readonly string[] = "set expire persist del hsetnx hsetex hdel".split(" ");
 
 interface Subscriber {
   readonly feedDenial: string | null;
   readonly waitingBytes: number;
   mayRun(command: string): boolean;
+  mayChangeSomeKey(command: string): boolean;
   send(text: string): void;
 }
 
@@ -56,7 +59,8 @@ export class DashboardSubscribers {
     this.#lastSent.set(client, { afterMs: fromWallMs(afterMs), parameters: "", slow: "" });
     if (dayFromMs === undefined) this.#lastMinuteMs.delete(client);
     else this.#lastMinuteMs.set(client, fromWallMs(dayFromMs));
-    client.send(`{"dashboard":{"facts":${this.#feed.facts()}}}`);
+    const writes = JSON.stringify(KEY_WRITES.filter((name) => client.mayChangeSomeKey(name)));
+    client.send(`{"dashboard":{"facts":${this.#feed.facts()},"writes":${writes}}}`);
     if (this.#slowLogJson === "") void this.#refreshSlowLog();
     this.#sendUpdate(client, new Map());
     this.#sendDay(client);

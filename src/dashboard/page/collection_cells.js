@@ -19,11 +19,12 @@ export function formatsOf(rows) {
   return [DEFAULT_FORMAT, "Hex", ...Object.keys(VECTOR_TYPES).filter((type) => types.has(type))];
 }
 
-/** A field's name is a button, which calls `onField(field)`. */
+/** A field's name is a button that calls `onField(field)`, unless that is null. */
 export function cellOf(cell, format, onField) {
   const { field } = cell;
   if (field === undefined) return element("td", { className: "mono" }, ...contentOf(cell, format));
   const name = keyText(field.name);
+  if (onField === null) return element("td", { className: "mono" }, textNode(name));
   const button = element(
     "button",
     { type: "button", className: "link", title: "Edit this field", onclick: () => onField(field) },

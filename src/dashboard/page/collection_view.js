@@ -44,7 +44,10 @@ export class CollectionView {
   #onFormats;
   /** The cells of the current page. */
   #rows = [];
-  #groups = element("div", { id: "key-groups", className: "stack" });
+  /** What each drawn cell shows. A cell that stays keeps its focus, selection and open details. */
+  #drawnIds = new WeakMap();
+  /** The tables of a stream's groups and consumers, once they have been read. */
+  #streamTables = null;
   #body = element("tbody");
   #range = element("span", { id: "key-range", className: "hint", role: "status" });
   #previous = element("button", { type: "button", disabled: true }, "Previous");
@@ -53,6 +56,8 @@ export class CollectionView {
   /** For each page that is known to exist: where it starts, and the rows before it. */
   #pages = [{ position: undefined, offset: 0 }];
   #index = 0;
+  /** The page that was asked for last, which may not have arrived yet. */
+  #wantedIndex = 0;
   /** Numbers the reads, so that the reply to an earlier one is ignored. */
   #readNumber = 0;
   #search = element("input", { type: "search", ariaLabel: "Find fields", spellcheck: false });
@@ -97,27 +102,35 @@ export class CollectionView {
   /** Reads the current page. `facts` is what `KeyApi.read()` returned. */
   async load(facts) {
     this.#facts = facts;
-    await this.#showPage(this.#index);
+    await this.#showPage(this.#wantedIndex);
     if (this.#facts.type !== "stream") return;
     const groups = await readGroups(this.#api, this.#facts.key);
-    const parent = this.#groups;
-    parent.replaceChildren();
-    new DataTable(parent, GROUPS).show(groups);
     const consumers = groups.flatMap(({ name, members }) =>
       members.map((member) => ({ ...member, group: name }))
     );
-    if (consumers.length > 0) new DataTable(parent, CONSUMERS).show(consumers);
-    this.root.append(parent);
+    this.#streamTables ??= this.#addStreamTables();
+    this.#streamTables.groups.show(groups);
+    this.#streamTables.consumers.show(consumers);
+    this.#streamTables.consumersRoot.hidden = consumers.length === 0;
   }
 
   /** Draws the page, with its binary values in this format. */
   showAs(format) {
-    const onField = (field) => this.#editor.open(field);
-    this.#body.replaceChildren(
-      ...this.#rows.map((row) =>
-        element("tr", {}, ...row.map((cell) => cellOf(cell, format, onField)))
-      ),
-    );
+    const onField = this.#editor?.mayEdit ? (field) => this.#editor.open(field) : null;
+    const body = this.#body;
+    while (body.rows.length > this.#rows.length) body.deleteRow(-1);
+    this.#rows.forEach((row, i) => {
+      const drawnRow = body.rows[i] ?? body.insertRow();
+      row.forEach((cell, j) => {
+        const drawn = drawnRow.cells[j] ?? drawnRow.insertCell();
+        const id = JSON.stringify([format, onField !== null, cell], withoutNumbers);
+        if (this.#drawnIds.get(drawn) === id) return;
+        const fresh = cellOf(cell, format, onField);
+        this.#drawnIds.set(fresh, id);
+        drawn.replaceWith(fresh);
+      });
+    });
+    this.showTtls();
   }
 
   showTtls() {
@@ -127,17 +140,27 @@ export class CollectionView {
     });
   }
 
+  #addStreamTables() {
+    const root = element("div", { id: "key-groups", className: "stack" });
+    const groups = new DataTable(root, GROUPS);
+    const consumersRoot = root.appendChild(element("div"));
+    this.root.append(root);
+    return { groups, consumers: new DataTable(consumersRoot, CONSUMERS), consumersRoot };
+  }
+
   #addHashTools(editor) {
     this.#editor = editor;
     this.#search.placeholder = "Find fields";
     this.#search.addEventListener("input", () => this.#showPage(0));
-    const add = element("button", { type: "button", onclick: () => editor.open() }, "Add field");
-    this.root.prepend(element("div", { className: "row pager find" }, this.#search, add));
+    this.root.prepend(
+      element("div", { className: "row pager find" }, this.#search, editor.addButton),
+    );
     this.root.append(editor.root);
   }
 
   async #showPage(index) {
     const number = ++this.#readNumber;
+    this.#wantedIndex = index;
     const { position, offset } = this.#pages[index];
     const { column, direction } = this.#sort;
     const query = { text: this.#search.value, column, direction };
@@ -154,11 +177,11 @@ export class CollectionView {
       this.#next.disabled = next === null;
       this.#previous.hidden = index === 0 && next === null;
       this.#next.hidden = this.#previous.hidden;
-      this.#range.textContent = this.#rangeText(offset, query.text !== "", next === null);
+      setText(this.#range, this.#rangeText(offset, query.text !== "", next === null));
     } catch (error) {
       if (number !== this.#readNumber) return;
       this.#next.disabled = true;
-      this.#range.textContent = error.message;
+      setText(this.#range, error.message);
     }
   }
 
@@ -171,6 +194,11 @@ export class CollectionView {
     if (length > 0) return `Matches ${range}`;
     return isLast ? "No field matches." : "No field has matched yet. Next continues the search.";
   }
+}
+
+/** Expiry times differ a little at each read, and `showTtls()` draws them. */
+function withoutNumbers(_name, value) {
+  return typeof value === "number" ? 0 : value;
 }
 
 function sortHeader(label) {

@@ -73,13 +73,6 @@ export class ConsolePage {
     this.#loadCatalog();
   }
 
-  /** Continues as the user who has just logged in to the dashboard. */
-  restart() {
-    this.#session.state.login = null;
-    this.#session.close();
-    this.#showPrompt();
-  }
-
   #part(name) {
     return this.#root.querySelector(`#console-${name}`);
   }

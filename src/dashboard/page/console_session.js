@@ -36,7 +36,6 @@ export class ConsoleSession {
   /** Ends the connection, with its transaction, subscriptions and blocked command. */
   close() {
     const socket = this.#socket;
-    this.state.firstUser = this.#firstUser;
     if (socket === null) return;
     this.#socket = null;
     this.state.queued = null;

@@ -17,15 +17,20 @@ import { RestartNotice } from "./restart_notice.js";
 import { ServerTables } from "./server_tables.js";
 import { DISK_TILES, OVERVIEW_TILES, PROXY_TILES, Tiles } from "./tiles.js";
 import { upstreamNotice } from "./upstream_notice.js";
-import { UserPages } from "./user_pages.js";
+import { UserAccess } from "./user_access.js";
+import { createUserPages } from "./user_pages.js";
 
 const SOCKET_URL = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}/ws`;
 const CONNECTION_TEXTS = { live: "live", lost: "reconnecting", login: "login required" };
 const TICK_MS = 1000;
+/** The item of `sessionStorage` that carries the reason for a login across a reload. */
+const LOGIN_REASON = "loginReason";
 const byId = (id) => document.getElementById(id);
 
 const state = {
   facts: null,
+  /** The user whose data the document holds, or null. */
+  user: null,
   /**
    * The pages by name, once the first message has arrived. A page may have `charts`;
    * `activate()`, which is called when it comes into view; and `tick()`, which is called every
@@ -59,16 +64,15 @@ const client = new FeedClient(SOCKET_URL, {
   onState,
   onMessage,
   onLoginNeeded(reason) {
+    if (state.user !== null) return forgetUser(reason);
     onState("login");
     document.body.classList.add("locked");
-    passwordDialog.ask(reason);
+    passwordDialog.ask(reason || (sessionStorage.getItem(LOGIN_REASON) ?? ""));
+    sessionStorage.removeItem(LOGIN_REASON);
   },
 });
-const passwordDialog = new PasswordDialog(byId("password"), (credentials) => {
-  client.logIn(credentials);
-  state.pages.console?.restart();
-});
-const userPages = new UserPages(client, SOCKET_URL);
+const passwordDialog = new PasswordDialog(byId("password"), (login) => client.logIn(login));
+const access = new UserAccess(() => client.credentials);
 const restartNotice = new RestartNotice(byId("restart"));
 const navigation = new Navigation(byId("navigation"), (name) => {
   byId("window").hidden = name !== "overview" && name !== "inference";
@@ -91,17 +95,32 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
   drawCharts();
 });
 document.addEventListener("visibilitychange", () => document.hidden || navigation.update());
-// The password and all data are only in the page's memory.
-byId("log-out").addEventListener("click", () => location.reload());
+byId("log-out").addEventListener("click", () => {
+  if (state.pages.keys?.mayDiscard() ?? true) forgetUser("");
+});
+addEventListener("beforeunload", warnOfEdit);
 setInterval(() => {
   if (!document.hidden && state.connection === "live") state.pages[navigation.current]?.tick?.();
 }, TICK_MS);
 navigation.update();
 client.connect();
 
+function warnOfEdit(event) {
+  if (state.pages.keys?.hasEdit) event.preventDefault();
+}
+
+/** Reloads the document, whose memory alone has the password and the user's data. */
+function forgetUser(loginReason) {
+  document.body.classList.add("locked");
+  sessionStorage.setItem(LOGIN_REASON, loginReason);
+  removeEventListener("beforeunload", warnOfEdit);
+  history.replaceState(null, "", `#/${navigation.current}`);
+  location.reload();
+}
+
 function onMessage(message) {
-  const { facts, now, slow, parameters } = message;
-  if (facts !== undefined) onFacts(facts);
+  const { facts, writes, now, slow, parameters } = message;
+  if (facts !== undefined) onFacts(facts, writes);
   // A new connection, because messages on their way would precede the refetched samples.
   if (!state.history.add(message)) return client.connect();
   drawCharts();
@@ -120,7 +139,7 @@ function onMessage(message) {
   }
   if (now.proxy !== undefined) showProxy(seconds, figures);
   showNotices(".node-notice", nodeNotice(now.nodes ?? []));
-  showNotice(byId("memory-notice"), memoryNotice(figures));
+  showNotice(byId("memory-notice"), memoryNotice(seconds, now.memory));
   restartNotice.show(state.facts, now);
   tables.show({ now, slow, parameters });
   state.pages.inference.show(now);
@@ -135,8 +154,6 @@ function onMessage(message) {
   }
   state.wasUnavailable = !isReady;
   showBanner();
-  // Only now has the slow log of a former user been replaced.
-  document.body.classList.remove("locked");
 }
 
 function showProxy(samples, figures) {
@@ -153,31 +170,32 @@ function showNotices(selector, content) {
 /**
  * Handles the first message of each connection. The charts keep their samples across reconnects.
  */
-function onFacts(facts) {
+function onFacts(facts, writes) {
   const before = state.facts;
   state.facts = facts;
+  access.reset(writes);
+  if (before === null) return createPages(facts);
+  if (client.user !== state.user) return forgetUser("");
   // The server may have been restarted with another version or other flags.
   const differs = (name) => JSON.stringify(before[name]) !== JSON.stringify(facts[name]);
-  if (before === null) createChartPages(facts);
-  else if (["version", "isReadOnly", "upstreams"].some(differs)) {
-    restartNotice.prepareReload();
-    location.reload();
-  }
+  if (["version", "isReadOnly", "upstreams"].some(differs)) location.reload();
   byId("account").hidden = client.credentials === null;
-  setText(byId("user"), client.user);
-  if (!userPages.update(facts)) return;
-  Object.assign(state.pages, userPages.pages);
-  if (facts.hasKeyBrowser) navigation.update();
-  else navigation.remove("keys");
 }
 
-function createChartPages(facts) {
+function createPages(facts) {
+  state.user = client.user;
+  byId("account").hidden = client.credentials === null;
+  setText(byId("user"), client.user);
+  document.body.classList.remove("locked");
   state.history = new PageHistory(facts);
   if (state.history.choose(state.rangeS)) client.subscribe();
   state.pages = {
     overview: { charts: chartList(facts).map((spec) => new TimeChart(byId("charts"), spec)) },
     inference: new InferencePage(byId("page-inference"), state.history.seconds, facts),
+    ...createUserPages(access, SOCKET_URL, facts),
   };
+  if (facts.hasKeyBrowser) navigation.update();
+  else navigation.remove("keys");
 }
 
 /** Draws at most once per frame. */

@@ -8,13 +8,20 @@ const NEW_FIELD = { name: null, value: "" };
 
 export class FieldEditor {
   root;
+  addButton = element("button", { type: "button", hidden: true }, "Add field");
   #api;
   #key;
   #onEdited;
   /** `{name, value}` as it was read, or null while the form is closed. */
   #field = null;
   #edited = new ExactText("");
-  #name = element("input", { id: "field-name", className: "mono", spellcheck: false });
+  #isChanging = false;
+  #name = element("input", {
+    id: "field-name",
+    className: "mono",
+    spellcheck: false,
+    required: true,
+  });
   #value = element("textarea", { id: "field-value", rows: 3, spellcheck: false });
   #save = element("button", { className: "primary" }, "Save field");
   #remove = element("button", { type: "button", className: "danger" }, "Delete field…");
@@ -38,11 +45,17 @@ export class FieldEditor {
     );
     this.root = element("div", {}, this.#form, this.#message);
     this.#value.addEventListener("input", () => this.#noteChange());
+    this.addButton.addEventListener("click", () => this.open());
     this.#remove.addEventListener("click", () => this.#delete());
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
       this.#write();
     });
+  }
+
+  /** Whether the user may change or delete a field. */
+  get mayEdit() {
+    return ["hsetex", "hdel"].some((name) => this.#api.access.mayWrite(name));
   }
 
   get hasEdit() {
@@ -58,6 +71,7 @@ export class FieldEditor {
 
   /** Takes the fields as they have been read again. The open one follows, unless it has an edit. */
   update(fields) {
+    this.addButton.hidden = !this.#api.access.mayWrite("hsetnx");
     if (this.#field === null || this.hasEdit) return;
     const id = JSON.stringify(this.#field.name);
     const field = fields.find(({ name }) => JSON.stringify(name) === id);
@@ -74,7 +88,8 @@ export class FieldEditor {
     this.#edited = new ExactText(isEditable ? field.value : "");
     this.#value.disabled = !isEditable;
     this.#save.disabled = !isEditable;
-    this.#remove.hidden = isNew;
+    this.#save.hidden = !isNew && !this.#api.access.mayWrite("hsetex");
+    this.#remove.hidden = isNew || !this.#api.access.mayWrite("hdel");
     this.#form.hidden = false;
     this.#message.textContent = isEditable ? "" : NOT_EDITABLE;
   }
@@ -89,22 +104,27 @@ export class FieldEditor {
     const isNew = this.#field === NEW_FIELD;
     const name = isNew ? this.#name.value : this.#field.name;
     const old = isNew ? null : this.#field.value;
-    this.#run(this.#api.writeField(this.#key, name, this.#edited.text, old), "Field saved.");
+    this.#run(() => this.#api.writeField(this.#key, name, this.#edited.text, old), "Field saved.");
   }
 
   #delete() {
     const { name } = this.#field;
     if (!confirm(`Delete the field ${keyText(name)}?`)) return;
-    this.#run(this.#api.command("HDEL", this.#key, name), "Field deleted.");
+    this.#run(() => this.#api.command("HDEL", this.#key, name), "Field deleted.");
   }
 
-  async #run(request, doneText) {
+  /** Runs a write, unless one is running. The second click of a double click would contradict it. */
+  async #run(write, doneText) {
+    if (this.#isChanging) return;
+    this.#isChanging = true;
     const field = this.#field;
     try {
-      await request;
+      await write();
     } catch (error) {
       this.#message.textContent = error.message;
       return;
+    } finally {
+      this.#isChanging = false;
     }
     if (field === this.#field) this.#close();
     await this.#onEdited();

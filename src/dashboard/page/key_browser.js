@@ -24,8 +24,6 @@ export class KeyBrowser {
   #searchNumber = 0;
   /** Whether the search has left out keys of tables. */
   #hasSkippedTables = false;
-  /** The JSON of the keys whose TTL the user may not read. Each attempt would be logged. */
-  #unreadable = new Set();
   #isScanning = false;
   #isChecking = false;
 
@@ -74,6 +72,10 @@ export class KeyBrowser {
     return this.#panel.hasEdit;
   }
 
+  mayDiscard() {
+    return this.#panel.mayDiscard();
+  }
+
   /** Reads the keys whenever the page comes into view, because the user may have changed them. */
   activate() {
     if (this.#query === null) this.#find();
@@ -107,7 +109,6 @@ export class KeyBrowser {
   #search(countMin) {
     this.#position = undefined;
     this.#hasSkippedTables = false;
-    this.#unreadable.clear();
     this.#list.clear();
     this.#tree.clear();
     this.#findMore(countMin);
@@ -164,7 +165,7 @@ export class KeyBrowser {
 
   /** Updates the TTLs of the keys on the screen, and removes those that no longer exist. */
   async #checkShownKeys() {
-    const keys = this.#view.shownKeys().filter((key) => !this.#unreadable.has(JSON.stringify(key)));
+    const keys = this.#view.shownKeys();
     if (this.#isScanning || this.#isChecking || keys.length === 0) return;
     const number = this.#searchNumber;
     this.#isChecking = true;
@@ -173,12 +174,9 @@ export class KeyBrowser {
     this.#isChecking = false;
     if (expiries === null || number !== this.#searchNumber) return;
     keys.forEach((key, i) => {
-      if (expiries[i] === null) this.#unreadable.add(JSON.stringify(key));
-      else this.#list.update({ key, expiresAtMs: expiries[i].expiresAtMs });
+      if (expiries[i] !== null) this.#list.update({ key, expiresAtMs: expiries[i].expiresAtMs });
     });
-    const gone = keys.filter((_, i) => expiries[i]?.exists === false);
-    this.#forget(gone);
-    if (gone.some((key) => this.#panel.isOpen(key))) this.#panel.refresh();
+    this.#forget(keys.filter((_, i) => expiries[i]?.exists === false));
   }
 
   /** Removes keys that have expired, or that another client has deleted. */

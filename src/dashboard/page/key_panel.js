@@ -1,16 +1,16 @@
 // The selected key: its content, and forms to edit it, set its TTL and delete it.
 import { COLLECTIONS } from "./collection_pages.js";
 import { CollectionView } from "./collection_view.js";
-import { setTextWithUnits } from "./dom.js";
+import { setText, setTextWithUnits } from "./dom.js";
 import { ExactText } from "./exact_text.js";
-import { JSON_TYPE, KEY_GONE } from "./key_api.js";
-import { bytesText, ttlText, wholeText } from "./number_texts.js";
-import { ENTRY_KEY, entryText } from "./proxy_entry.js";
-import { bytesOf, formattedJson, hexLines, isBinary, keyText } from "./value_texts.js";
-import { VECTOR_TYPES, vectorText, vectorTypesOf } from "./vectors.js";
+import { KEY_GONE } from "./key_api.js";
+import { expiryText, factsText, formatsOf, persistText, previewText } from "./key_texts.js";
+import { ReadSchedule } from "./read_schedule.js";
+import { isDenied } from "./user_access.js";
+import { keyText } from "./value_texts.js";
 
-const HEX_BYTES_MAX = 2048;
-const UNITS = { hash: "field", set: "member", zset: "member", list: "element", stream: "entry" };
+const REREAD_PAUSE_MS_MIN = 900;
+const KEY_CHANGED = "Another client has changed the key.";
 
 export class KeyPanel {
   #root;
@@ -23,8 +23,13 @@ export class KeyPanel {
   #edited = new ExactText("");
   /** The view of the open key's elements, or null if it is no collection. */
   #collection = null;
-  #isRefreshing = false;
-  /** Changes whenever a key is opened or closed, so that late replies are ignored. */
+  #schedule = new ReadSchedule(REREAD_PAUSE_MS_MIN);
+  /** The running requests that the user has asked for. */
+  #requestCount = 0;
+  #isChanging = false;
+  /** Whether the message is the error of a periodic read. */
+  #hasReadError = false;
+  /** Changes whenever a key is opened, changed or closed, so that late replies are ignored. */
   #generation = 0;
 
   /** The listener has `onChanged(facts)`, `onRemoved(key)` after a deletion, and `onGone(key)`. */
@@ -55,16 +60,13 @@ export class KeyPanel {
     return !this.hasEdit || confirm(`Discard the unsaved edit of ${keyText(this.#key)}?`);
   }
 
-  isOpen(key) {
-    return JSON.stringify(key) === JSON.stringify(this.#key);
-  }
-
   /** Reads the open key again. A collection keeps its page, and an unsaved edit stays. */
   async refresh() {
-    if (this.#key === null || this.#isRefreshing) return;
-    this.#isRefreshing = true;
-    await this.#reread();
-    this.#isRefreshing = false;
+    if (this.#key === null) return;
+    await this.#try(async (isCurrent) => {
+      const facts = await this.#api.read(this.#key);
+      if (isCurrent()) await this.#update(facts);
+    });
   }
 
   get hasEdit() {
@@ -73,21 +75,47 @@ export class KeyPanel {
     return facts !== null && isEditable(facts) && this.#edited.text !== facts.value;
   }
 
-  #reread() {
-    return this.#try(async (isCurrent) => {
-      const facts = await this.#api.read(this.#key);
-      if (!isCurrent()) return;
-      if (this.#collection !== null && facts?.type === this.#facts.type) {
-        this.#showFacts(facts);
-        return await this.#collection.load(facts);
-      }
-      if (!this.hasEdit) return await this.#show(facts, this.#part("format").value);
-      // The old value stays, because saving compares the key with it.
-      this.#facts.expiresAtMs = facts?.expiresAtMs ?? null;
-      this.#showTtl();
-      if (facts === null) this.#listener.onGone(this.#key);
-      this.#report(`${facts === null ? `${KEY_GONE} ` : ""}The edit has not been saved.`);
-    });
+  /** Reads the open key periodically. Unlike `refresh()`, it keeps the message of the last action. */
+  async #follow() {
+    const generation = this.#generation;
+    const { facts, error } = await this.#api.read(this.#key)
+      .then((facts) => ({ facts }), (error) => ({ error }));
+    if (generation !== this.#generation) return;
+    if (error !== undefined) {
+      // The user has lost the permission to read it.
+      if (isDenied(error.message) && !this.hasEdit) this.close();
+      this.#report(error.message);
+      this.#hasReadError = true;
+      return;
+    }
+    if (this.#hasReadError) this.#report("");
+    // The first read has reported an error of the collection, such as a denied command.
+    await this.#update(facts).catch(() => {});
+  }
+
+  /** Takes the open key as it has been read again, and redraws only what has changed. */
+  async #update(facts) {
+    this.#showActions();
+    if (this.#collection !== null && facts?.type === this.#facts.type) {
+      if (this.#facts.expiresAtMs === null) this.#report("");
+      this.#showFacts(facts);
+      return await this.#collection.load(facts);
+    }
+    const isSame = facts !== null && contentId(facts) === contentId(this.#facts);
+    if (!this.hasEdit) {
+      if (isSame) return this.#showFacts(facts);
+      if (facts === null && this.#part("message").textContent === KEY_GONE) return;
+      this.#report("");
+      return await this.#show(facts, this.#part("format").value);
+    }
+    // The old value stays, because saving compares the key with it.
+    const wasGone = this.#facts.expiresAtMs === null;
+    this.#facts.expiresAtMs = facts?.expiresAtMs ?? null;
+    this.#showTtl();
+    if (facts === null) this.#listener.onGone(this.#key);
+    const hasMessage = this.#part("message").textContent !== "";
+    if (isSame && !wasGone || hasMessage && wasGone === (facts === null)) return;
+    this.#report(`${facts === null ? KEY_GONE : KEY_CHANGED} The edit has not been saved.`);
   }
 
   /**
@@ -130,6 +158,16 @@ export class KeyPanel {
     if (facts !== null) this.#listener.onChanged(facts);
   }
 
+  /** Offers only the changes that the user may make. */
+  #showActions() {
+    const { access } = this.#api;
+    this.#part("ttl-form").hidden = !access.mayWrite("expire");
+    this.#part("persist").hidden = !access.mayWrite("persist");
+    this.#part("remove").hidden = !access.mayWrite("del") || !this.#part("sure").hidden;
+    this.#part("value").readOnly = !access.mayWrite("set");
+    this.#part("save").hidden = !access.mayWrite("set");
+  }
+
   /** Shows a key, in `format` if its value has that. */
   async #show(facts, format = "") {
     this.#showFacts(facts);
@@ -146,7 +184,7 @@ export class KeyPanel {
     if (facts.type in COLLECTIONS) {
       const view = new CollectionView(this.#api, facts, {
         onFormats: (formats) => view === this.#collection && this.#offer(formats),
-        onEdited: () => view === this.#collection && this.#reread(),
+        onEdited: () => view === this.#collection && this.refresh(),
       });
       this.#collection = view;
       this.#part("collection").append(view.root);
@@ -168,7 +206,10 @@ export class KeyPanel {
     const menu = this.#part("format");
     const chosen = menu.value;
     const names = new Set(chosen === "" || formats.length === 0 ? formats : [...formats, chosen]);
-    menu.replaceChildren(...[...names].map((it) => new Option(it, it, false, it === chosen)));
+    // Replacing the options would close the open menu.
+    if (String([...names]) !== String([...menu.options].map(({ value }) => value))) {
+      menu.replaceChildren(...[...names].map((it) => new Option(it, it, false, it === chosen)));
+    }
     this.#part("formats").hidden = names.size <= 1;
     this.#collection?.showAs(menu.value);
   }
@@ -193,7 +234,7 @@ export class KeyPanel {
     // Browser extensions change the text area without an event.
     this.#noteChange();
     const { key, value } = this.#facts;
-    await this.#try(async (isCurrent) => {
+    await this.#change(async (isCurrent) => {
       await this.#api.write(key, this.#edited.text, value);
       const facts = await this.#api.read(key);
       if (!isCurrent()) return;
@@ -204,7 +245,7 @@ export class KeyPanel {
   }
 
   async #expire(seconds) {
-    await this.#try(async (isCurrent) => {
+    await this.#change(async (isCurrent) => {
       const outcome = await this.#api.expire(this.#key, seconds);
       if (!isCurrent()) return;
       this.#part("ttl").value = "";
@@ -221,7 +262,7 @@ export class KeyPanel {
 
   async #remove() {
     const key = this.#key;
-    await this.#try(async (isCurrent) => {
+    await this.#change(async (isCurrent) => {
       await this.#api.remove(key);
       if (isCurrent()) this.close();
       this.#listener.onRemoved(key);
@@ -230,21 +271,17 @@ export class KeyPanel {
 
   /** Shows or hides the confirmation of a deletion. */
   #confirm(isAsking, movesFocus = true) {
-    this.#part("remove").hidden = isAsking;
     this.#part("sure").hidden = !isAsking;
+    this.#showActions();
     if (movesFocus) this.#part(isAsking ? "keep" : "remove").focus();
   }
 
-  /** Counts the TTLs down, and reads the key again once it or one of its fields has expired. */
+  /** Counts the TTLs down, and follows the changes of other clients. */
   tick() {
-    if (this.#facts === null || this.#facts.expiresAtMs === null) return;
+    if (this.#key === null) return;
     this.#showTtl();
     this.#collection?.showTtls();
-    const expiresAtMs = Math.min(
-      this.#facts.expiresAtMs,
-      this.#collection?.expiresAtMs ?? Infinity,
-    );
-    if (expiresAtMs <= Date.now()) this.refresh();
+    if (this.#requestCount === 0) this.#schedule.run(() => this.#follow());
   }
 
   #showTtl() {
@@ -259,73 +296,42 @@ export class KeyPanel {
     });
   }
 
+  /** Runs a write, unless one is running. The second click of a double click would contradict it. */
+  async #change(run) {
+    if (this.#isChanging) return;
+    this.#isChanging = true;
+    this.#generation++;
+    await this.#try(run);
+    this.#isChanging = false;
+  }
+
   /**
    * Runs a request and reports its error. `run` gets a function that says whether the key is still
    * open.
    */
   async #try(run) {
-    const generation = this.#generation, isCurrent = () => generation === this.#generation;
+    const generation = this.#generation;
+    const isCurrent = () => generation === this.#generation;
     this.#report("");
+    this.#requestCount++;
     try {
       await run(isCurrent);
     } catch (error) {
       if (isCurrent()) this.#report(error.message);
     }
+    this.#requestCount--;
   }
 
   #report(text) {
-    this.#part("message").textContent = text;
+    this.#hasReadError = false;
+    setText(this.#part("message"), text);
   }
+}
+
+function contentId(facts) {
+  return JSON.stringify([facts?.type, facts?.length, facts?.value]);
 }
 
 function isEditable({ type, value, isComplete }) {
   return type === "string" && isComplete && typeof value === "string";
-}
-
-/** The formats in which a value can be shown, the default first. Bytes do not reveal a number's type. */
-function formatsOf({ key, type, value, isComplete }) {
-  if (type === JSON_TYPE) return ["JSON"];
-  const isText = typeof value === "string";
-  return [
-    ...ENTRY_KEY.test(key) ? ["Proxy entry"] : [],
-    ...isText && isComplete && formattedJson(value) !== null ? ["JSON"] : [],
-    ...isText ? ["Text"] : [],
-    "Hex",
-    ...isComplete && isBinary(value) ? vectorTypesOf(bytesOf(value)) : [],
-  ];
-}
-
-function previewText({ key, value, length }, format) {
-  if (format === "JSON") return formattedJson(value) ?? value;
-  const bytes = bytesOf(value);
-  if (format === "Proxy entry") return entryText(key, bytes, length);
-  if (format in VECTOR_TYPES) return vectorText(bytes, format);
-  const shown = format === "Hex" ? bytes.subarray(0, HEX_BYTES_MAX) : bytes;
-  const text = format === "Hex" ? hexLines(shown) : value;
-  return shown.length >= length
-    ? text
-    : `${text}\n… and ${wholeText(length - shown.length)} more bytes`;
-}
-
-function factsText({ type, length, encoding, memoryBytes }) {
-  const unit = UNITS[type] ?? "byte", plural = unit === "entry" ? "entries" : `${unit}s`;
-  return [
-    type === JSON_TYPE ? "JSON" : type,
-    ...length === null ? [] : [`${wholeText(length)} ${length === 1 ? unit : plural}`],
-    `encoding ${encoding}`,
-    `${bytesText(memoryBytes)} in memory`,
-    "",
-  ].join(" · ");
-}
-
-function persistText({ expiresAtMs, isChanged }) {
-  if (expiresAtMs !== Infinity) {
-    return "The key still expires, because a cache rule limits its age.";
-  }
-  return isChanged ? "The key's TTL is removed." : "The key has no TTL.";
-}
-
-function expiryText(expiresAtMs) {
-  if (expiresAtMs === Infinity) return "no TTL";
-  return expiresAtMs === null ? "" : `expires in ${ttlText(expiresAtMs)}`;
 }

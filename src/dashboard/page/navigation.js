@@ -1,4 +1,4 @@
-// Shows the page that the URL's fragment names, such as `#/keys`.
+// Shows the page that the URL's fragment names, such as `#/keys`. A query after it is the page's own.
 
 export class Navigation {
   /** The name of the visible page. */
@@ -20,7 +20,7 @@ export class Navigation {
   }
 
   update() {
-    const hash = location.hash || "#/overview";
+    const hash = location.hash.split("?")[0] || "#/overview";
     // Other fragments, such as the skip link's, keep the current page.
     const chosen = this.#links.find((link) => !link.hidden && link.hash === hash);
     if (chosen !== undefined && nameOf(chosen) !== this.current) {

@@ -4,44 +4,44 @@ import { keyCountText, momentText } from "./number_texts.js";
 
 /** A page that did not see the former run reports a recovery for this long. */
 const RECOVERY_SHOWN_MS = 900_000;
+/** The items of `sessionStorage` with the first run that the tab has seen, and a dismissed one. */
+const FIRST_RUN = "firstRunId";
+const DISMISSED_RUN = "dismissedRunId";
 
 export class RestartNotice {
   #root;
-  /** The first run that the page has seen, or the one whose notice was dismissed. */
-  #knownRunId = history.state?.knownRunId ?? null;
   #runId = null;
-  #isDismissed = false;
 
   constructor(root) {
     this.#root = root;
     root.querySelector("button").addEventListener("click", () => {
-      this.#knownRunId = this.#runId;
-      this.#isDismissed = true;
+      sessionStorage.setItem(DISMISSED_RUN, this.#runId);
       root.hidden = true;
     });
   }
 
-  /** Keeps the notice for the page that a reload creates. */
-  prepareReload() {
-    history.replaceState({ knownRunId: this.#knownRunId }, "");
-  }
-
   show(facts, now) {
     const { runId, startedAtMs } = facts;
-    if (this.#runId === null) history.replaceState(null, "");
     this.#runId = runId;
-    this.#knownRunId ??= runId;
+    if (sessionStorage.getItem(FIRST_RUN) === null) sessionStorage.setItem(FIRST_RUN, runId);
     const hasRecovered = now.loadedKeys > 0 && now.atMs - startedAtMs < RECOVERY_SHOWN_MS;
-    this.#root.hidden = runId === this.#knownRunId && (this.#isDismissed || !hasRecovered);
-    const text = `The server restarted at ${momentText(startedAtMs)}${keysText(facts, now)}. ` +
-      "Its counters start at that time.";
-    setText(this.#root.querySelector("p"), text);
+    this.#root.hidden = runId === sessionStorage.getItem(DISMISSED_RUN) ||
+      runId === sessionStorage.getItem(FIRST_RUN) && !hasRecovered;
+    setText(this.#root.querySelector("p"), restartText(facts, now));
   }
 }
 
-function keysText({ hasLog, isClusterNode }, { loadedKeys, notReadyReason }) {
+export function restartText(facts, now) {
+  return `The server restarted at ${momentText(facts.startedAtMs)}${keysText(facts, now)}. ` +
+    "Its counters start at that time.";
+}
+
+/** All keys are loaded before any is evicted, so those beyond `maxmemory` count as loaded too. */
+function keysText({ hasLog, isClusterNode }, { loadedKeys, evictedKeys, notReadyReason }) {
   if (isClusterNode || notReadyReason !== null) return "";
-  return hasLog
-    ? `, and recovered ${keyCountText(loadedKeys)}`
-    : ", without its keys, because persistence is off";
+  if (!hasLog) return ", without its keys, because persistence is off";
+  const loaded = keyCountText(loadedKeys);
+  return evictedKeys === 0 || loadedKeys === 0
+    ? `, and recovered ${loaded}`
+    : `, and read ${loaded} from disk, but has evicted ${keyCountText(evictedKeys)} since`;
 }

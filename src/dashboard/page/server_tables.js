@@ -10,6 +10,7 @@ import { loggedArgumentText } from "./value_texts.js";
  */
 const RATE_S_MIN = 0.5;
 const SLOW_LOG_DENIED = "This user has no permission to run SLOWLOG GET.";
+const PARAMETERS_DENIED = "This user has no permission to run CONFIG GET.";
 const STANDALONE = "This server is standalone. It is not part of a cluster.";
 
 const NODES = {
@@ -88,6 +89,7 @@ export class ServerTables {
   #shards;
   #slow;
   #parameters;
+  #parametersDenied = element("p", { className: "panel hint", hidden: true }, PARAMETERS_DENIED);
   #before = null;
 
   /** Takes the parent element of each table. */
@@ -98,6 +100,7 @@ export class ServerTables {
     this.#shards = new DataTable(shards, SHARDS);
     this.#slow = new DataTable(slow, SLOW_LOG);
     this.#parameters = parameters;
+    parameters.after(this.#parametersDenied);
   }
 
   show({ now, slow, parameters }) {
@@ -134,8 +137,11 @@ export class ServerTables {
     this.#shards.show(shards.map((shard) => ({ ...shard, part: shard.entries / fullest })));
   }
 
+  /** Takes null if the user may not read them. */
   #showParameters(parameters) {
-    const sorted = [...parameters].sort(([a], [b]) => a < b ? -1 : 1);
+    this.#parameters.hidden = parameters === null;
+    this.#parametersDenied.hidden = parameters !== null;
+    const sorted = [...parameters ?? []].sort(([a], [b]) => a < b ? -1 : 1);
     this.#parameters.replaceChildren(
       ...sorted.map(([name, value]) =>
         element("div", {}, element("dt", {}, name), element("dd", {}, value === "" ? "–" : value))

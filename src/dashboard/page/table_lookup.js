@@ -2,8 +2,11 @@
 import { textNode } from "./collection_cells.js";
 import { splitLine } from "./command_line.js";
 import { element } from "./dom.js";
+import { ReadSchedule } from "./read_schedule.js";
+import { isMissing, missingText } from "./table_reader.js";
 import { keyText, nameOfMember, quotedText } from "./value_texts.js";
 
+const REREAD_PAUSE_MS_MIN = 1900;
 const STATUS_COLUMN = "_status";
 /** What the status of a row with live columns means, unless it is 1. */
 const STATUS_TEXTS = {
@@ -26,6 +29,9 @@ export class TableLookup {
   #sourceId = null;
   /** Numbers the lookups, so that the reply to an earlier one is ignored. */
   #lookupNumber = 0;
+  /** The ID's words and the JSON of the reply, while a row is shown. Otherwise null. */
+  #shown = null;
+  #schedule = new ReadSchedule(REREAD_PAUSE_MS_MIN);
 
   constructor(form) {
     this.#form = form;
@@ -56,30 +62,48 @@ export class TableLookup {
     this.#sourceId = sourceId;
   }
 
+  /** Reads the shown row again, because it may have been erased, and its live columns change. */
+  tick() {
+    if (this.#shown !== null) this.#schedule.run(() => this.#read(() => this.#shown.words));
+  }
+
   #clear() {
     this.#lookupNumber++;
+    this.#shown = null;
     this.#row.hidden = true;
     this.#body.replaceChildren();
     this.#message.textContent = "";
   }
 
-  async #lookUp() {
+  #lookUp() {
     this.#clear();
+    const typed = [...this.#form.querySelectorAll("input")].map(({ value }) => value);
+    this.#read(() => idWords(typed, this.#target.version));
+  }
+
+  /** `readWords()` returns the ID's words, or throws an error for the user. */
+  async #read(readWords) {
     const number = this.#lookupNumber;
     const { client, name, version } = this.#target;
-    const typed = [...this.#form.querySelectorAll("input")].map(({ value }) => value);
     try {
+      const words = readWords();
       const [[row], read] = await client.command(
         "TABLE.GET",
         name,
         ...version === undefined ? [] : ["VERSION", version.version],
         "WITHVERSION",
         "IDS",
-        ...idWords(typed, version),
+        ...words,
       );
-      if (number === this.#lookupNumber) this.#show(row, read, version?.columns ?? []);
-    } catch (error) {
-      if (number === this.#lookupNumber) this.#message.textContent = error.message;
+      const replyId = JSON.stringify([row, read]);
+      if (number !== this.#lookupNumber || replyId === this.#shown?.replyId) return;
+      this.#clear();
+      if (row !== null) this.#shown = { words, replyId };
+      this.#show(row, read, version?.columns ?? []);
+    } catch ({ message }) {
+      if (number !== this.#lookupNumber) return;
+      this.#clear();
+      this.#message.textContent = isMissing(message) ? missingText(name) : message;
     }
   }
 
@@ -114,6 +138,7 @@ export class TableLookup {
 
 function idInput([name, type]) {
   const input = element("input", { placeholder: type, spellcheck: false, autocapitalize: "off" });
+  input.classList.toggle("integer", /^u?int/.test(type));
   return element("label", {}, keyText(name), input);
 }
 

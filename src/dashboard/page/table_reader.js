@@ -1,40 +1,10 @@
 // Keeps the names and the descriptions of one database's tables up to date.
-//
-// TABLE.LIST scans all keys and TABLE.INFO checks all versions, so each is repeated the less often, the
-// longer it takes. A denied command is not repeated, because the server logs each attempt.
-import { isDenied } from "./table_status.js";
+import { ReadSchedule } from "./read_schedule.js";
+import { isDenied } from "./user_access.js";
 
+/** TABLE.LIST scans all keys. */
 const LIST_PAUSE_MS_MIN = 5000;
 const INFO_PAUSE_MS_MIN = 900;
-/** A pause lasts this many times as long as the command. */
-const PAUSE_FACTOR = 20;
-
-class Schedule {
-  #pauseMsMin;
-  #dueAtMs = 0;
-  #lastMs = 0;
-
-  constructor(pauseMsMin) {
-    this.#pauseMsMin = pauseMsMin;
-  }
-
-  hurry() {
-    this.#dueAtMs = 0;
-  }
-
-  /** Awaits `read()` if it is due. */
-  async run(read) {
-    const startedAtMs = performance.now();
-    if (startedAtMs < this.#dueAtMs) return;
-    this.#dueAtMs = Infinity;
-    await read();
-    const tookMs = performance.now() - startedAtMs;
-    // One slow reply may be the network's fault.
-    const pauseMs = Math.max(this.#pauseMsMin, PAUSE_FACTOR * Math.min(tookMs, this.#lastMs));
-    this.#dueAtMs = Math.min(this.#dueAtMs, performance.now() + pauseMs);
-    this.#lastMs = tookMs;
-  }
-}
 
 export class TableReader {
   /** `{name, info, error, readAtMs}` by name. Either `info` or `error` is null. */
@@ -45,9 +15,8 @@ export class TableReader {
   listError = null;
   #client;
   #names = [];
-  #listing = new Schedule(LIST_PAUSE_MS_MIN);
-  #describing = new Schedule(INFO_PAUSE_MS_MIN);
-  #retriesDenied = false;
+  #listing = new ReadSchedule(LIST_PAUSE_MS_MIN);
+  #describing = new ReadSchedule(INFO_PAUSE_MS_MIN);
   #isReading = false;
 
   /** Takes a `CommandClient` with the database selected. */
@@ -55,30 +24,38 @@ export class TableReader {
     this.#client = client;
   }
 
-  /** Makes the next `update()` read everything, also what has been denied. */
+  /** Makes the next `update()` read everything. */
   invalidate() {
     this.#listing.hurry();
     this.#describing.hurry();
-    this.#retriesDenied = true;
   }
 
   /** Reads what is due. */
   async update() {
     if (this.#isReading) return;
     this.#isReading = true;
-    const retriesDenied = this.#retriesDenied;
-    this.#retriesDenied = false;
-    if (retriesDenied || !isDenied(this.listError)) await this.#listing.run(() => this.#list());
-    await this.#describing.run(() => this.#describeAll(retriesDenied));
+    await this.#listing.run(() => this.#list());
+    await this.#describing.run(() => this.#describeAll());
     this.#isReading = false;
     this.hasRead = true;
+  }
+
+  /** Makes `update()` read a table that may not be listed. It is left out if it does not exist. */
+  expect(name) {
+    this.#names = [...new Set([...this.#names, name])].sort();
+  }
+
+  /** Whether a table is listed or expected, even if it has not been read yet. */
+  isExpected(name) {
+    return this.#names.includes(name);
   }
 
   /** Adds a table for a user who may not list them. Returns why it cannot be opened, or null. */
   async add(name) {
     const [table] = await this.#describe([name]);
+    if (isMissing(table.error)) return missingText(name);
     if (table.info === null && !isDenied(table.error)) return table.error;
-    this.#names = [...new Set([...this.#names, name])].sort();
+    this.expect(name);
     this.tables.set(name, table);
     return null;
   }
@@ -91,16 +68,14 @@ export class TableReader {
     this.#describing.hurry();
   }
 
-  async #describeAll(retriesDenied) {
-    const names = this.#names
-      .filter((name) => retriesDenied || !isDenied(this.tables.get(name)?.error));
-    for (const table of await this.#describe(names)) {
-      // The table may have been dropped.
-      const hasVanished = table.info === null && Boolean(this.tables.get(table.name)?.info);
-      if (hasVanished) this.#listing.hurry();
-      this.tables.set(table.name, table);
-    }
-    this.tables = new Map(this.#names.map((name) => [name, this.tables.get(name)]));
+  async #describeAll() {
+    const tables = await this.#describe(this.#names);
+    const dropped = tables.filter(({ error }) => isMissing(error)).map(({ name }) => name);
+    for (const table of tables) this.tables.set(table.name, table);
+    // A name may have been added meanwhile.
+    this.#names = this.#names.filter((name) => !dropped.includes(name));
+    const read = this.#names.filter((name) => this.tables.has(name));
+    this.tables = new Map(read.map((name) => [name, this.tables.get(name)]));
   }
 
   async #describe(names) {
@@ -117,4 +92,13 @@ export class TableReader {
     return this.#client.commands(commands)
       .catch(({ message }) => commands.map(() => ({ error: message })));
   }
+}
+
+export function missingText(name) {
+  return `The table ${name} does not exist.`;
+}
+
+/** Whether an error says that the table does not exist. */
+export function isMissing(error) {
+  return error?.startsWith("ERR no such table") ?? false;
 }

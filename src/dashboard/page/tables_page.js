@@ -4,8 +4,9 @@ import { DataTable } from "./data_table.js";
 import { setText, showNotice } from "./dom.js";
 import { bytesText, durationText, momentText, partText, wholeText } from "./number_texts.js";
 import { TableLookup } from "./table_lookup.js";
-import { TableReader } from "./table_reader.js";
-import { ageS, isDenied, problemsOf, servedOf, stateText } from "./table_status.js";
+import { missingText, TableReader } from "./table_reader.js";
+import { ageS, phasePart, problemsOf, servedOf, stateText } from "./table_status.js";
+import { isDenied } from "./user_access.js";
 import { keyText } from "./value_texts.js";
 
 const NO_TABLES = "No tables yet. Load one with: mayfly table load NAME FILE.parquet --key COLUMN";
@@ -20,10 +21,9 @@ function versionColumn(label, text, styles = {}) {
 
 const AGE = versionColumn("Age", (version, table) => durationText(ageS(table, version)));
 const ROWS = versionColumn("Rows", ({ rows }) => wholeText(rows));
-const SIZE = versionColumn("Size", ({ bytes }) => bytesText(bytes), { minor: true });
-const READ_FROM = versionColumn("Read from", (it) => it.resident === 1 ? "memory" : "disk", {
+const SIZE = versionColumn("On disk", ({ bytes }) => bytesText(bytes));
+const RESIDENT = versionColumn("Resident", ({ resident }) => resident === 1 ? "yes" : "no", {
   number: false,
-  minor: true,
 });
 const LOADED_AT = versionColumn("Loaded at", (it) => momentText(it.loaded_at_ms), { minor: true });
 
@@ -42,14 +42,15 @@ function listSpec(onSelect) {
       {
         label: "State",
         text: ({ table }) => stateText(table),
-        part: ({ table: { info } }) => info?.loading === 1 ? info.load_percent / 100 : null,
+        part: ({ table: { info } }) => phasePart(info),
       },
       versionColumn("Version", ({ version }) => String(version), { minor: true }),
       AGE,
       versionColumn("Max. age", (_, { info }) => maxAgeText(info), { minor: true }),
       ROWS,
       versionColumn("Columns", ({ columns }) => wholeText(columns.length), { minor: true }),
-      SIZE,
+      { ...SIZE, minor: true },
+      { ...RESIDENT, minor: true },
       LOADED_AT,
     ],
   };
@@ -64,10 +65,10 @@ function versionsSpec(onSelect) {
     columns: [
       versionColumn("Version", ({ version }) => String(version), { number: false, onSelect }),
       versionColumn("State", versionStateText, { number: false }),
-      AGE,
-      ROWS,
+      RESIDENT,
       SIZE,
-      READ_FROM,
+      { ...ROWS, minor: true },
+      { ...AGE, minor: true },
       LOADED_AT,
     ],
   };
@@ -94,17 +95,19 @@ export class TablesPage {
   #versions;
   #columns;
   #lookup;
-  /** The user's choices, or null for the first table and for its served version. */
+  /** The open table, or null for the first one. */
   #name = null;
-  #versionNumber = null;
+  /** The `versionId()` of the version that the user has clicked, or null for the served one. */
+  #versionId = null;
+  /** The table that the user had open and that does not exist, or null. */
+  #missingName = null;
 
   /** `createClient()` returns a new `CommandClient`. */
   constructor(root, createClient) {
     this.#root = root;
     this.#createClient = createClient;
     const onTable = ({ table }) => this.#select(table.name, null);
-    const onVersion = ({ table, version: { version } }) =>
-      this.#select(table.name, version === table.info.served ? null : version);
+    const onVersion = ({ table, version }) => this.#select(table.name, versionId(table, version));
     this.#list = new DataTable(this.#part("list"), listSpec(onTable));
     this.#versions = new DataTable(this.#part("versions"), versionsSpec(onVersion));
     this.#columns = new DataTable(this.#part("columns"), COLUMNS);
@@ -122,7 +125,20 @@ export class TablesPage {
     this.#useDatabase();
   }
 
+  /** Opens the table that the URL names, such as `#/tables?db=1&table=users`. */
   activate() {
+    const query = new URLSearchParams(location.hash.split("?")[1]);
+    const menu = this.#part("database");
+    const database = [...menu.options].find(({ value }) => value === (query.get("db") ?? "0"));
+    if (query.size > 0 && database !== undefined) {
+      if (!database.selected) {
+        database.selected = true;
+        this.#useDatabase();
+      }
+      this.#name = query.get("table");
+      if (this.#name !== null) this.#reader.expect(this.#name);
+    }
+    this.#writeUrl();
     this.refresh();
     this.tick();
   }
@@ -134,6 +150,7 @@ export class TablesPage {
   async tick() {
     await this.#reader.update();
     this.#draw();
+    this.#lookup.tick();
   }
 
   #part(name) {
@@ -153,19 +170,44 @@ export class TablesPage {
     if (error === null) this.#select(name, null);
   }
 
-  #select(name, versionNumber) {
+  #select(name, id) {
     this.#name = name;
-    this.#versionNumber = versionNumber;
+    this.#versionId = id;
+    this.#missingName = null;
+    this.#writeUrl();
     this.#draw();
+  }
+
+  #writeUrl() {
+    if (this.#root.hidden) return;
+    const query = new URLSearchParams({
+      ...this.#client.database !== 0 && { db: this.#client.database },
+      ...this.#name !== null && { table: this.#name },
+    });
+    history.replaceState(null, "", query.size === 0 ? "#/tables" : `#/tables?${query}`);
+  }
+
+  /** Returns the open table. The first one takes the place of one that does not exist. */
+  #chooseTable() {
+    const { tables } = this.#reader;
+    if (tables.has(this.#missingName)) this.#missingName = null;
+    if (tables.has(this.#name) || this.#reader.isExpected(this.#name)) {
+      return tables.get(this.#name);
+    }
+    this.#missingName = this.#name ?? this.#missingName;
+    const all = [...tables.values()];
+    const first = all.find(({ info }) => info) ?? all[0];
+    if (first === undefined && this.#name === null) return undefined;
+    // A table that appears later must not take the place of the open one.
+    this.#name = first?.name ?? null;
+    this.#writeUrl();
+    return first;
   }
 
   #draw() {
     const { hasRead, listError } = this.#reader;
     const tables = [...this.#reader.tables.values()];
-    const open = this.#reader.tables.get(this.#name) ?? tables.find(({ info }) => info) ??
-      tables[0];
-    // A table that appears later must not take the place of the open one.
-    this.#name = open?.name ?? null;
+    const open = this.#chooseTable();
     const rows = tables.map((table) => ({
       table,
       version: table.info === null ? undefined : servedOf(table.info),
@@ -175,10 +217,13 @@ export class TablesPage {
     this.#list.show(rows, hasRead ? emptyText : undefined);
     const problems = tables.flatMap(problemsOf);
     showNotice(this.#part("notice"), {
-      lines: problems.map(({ text }) => text),
+      lines: [
+        ...this.#missingName === null ? [] : [missingText(this.#missingName)],
+        ...problems.map(({ text }) => text),
+      ],
       isFailing: problems.some(({ isFailing }) => isFailing),
     });
-    this.#part("by-name").hidden = listError === null;
+    this.#part("by-name").hidden = !isDenied(listError);
     setText(this.#part("status"), isDenied(listError) ? NO_LIST : listError ?? "");
     this.#part("open").hidden = open === undefined;
     if (open !== undefined) this.#drawTable(open);
@@ -187,8 +232,9 @@ export class TablesPage {
   #drawTable(table) {
     const { name, info, error } = table;
     const versions = info?.versions.toSorted((a, b) => b.version - a.version) ?? [];
-    const shown = versions.find(({ version }) => version === this.#versionNumber) ??
-      versions.find(({ version }) => version === info.served) ?? versions[0];
+    const clicked = versions.find((version) => versionId(table, version) === this.#versionId);
+    if (clicked === undefined && info !== null) this.#versionId = null;
+    const shown = clicked ?? versions.find(({ version }) => version === info.served) ?? versions[0];
     this.#versions.title = `Versions of ${name}`;
     this.#versions.show(
       versions.map((version) => ({ table, version, isSelected: version === shown })),
@@ -206,8 +252,18 @@ function maxAgeText({ max_age_seconds: seconds }) {
   return seconds === null ? "–" : durationText(seconds);
 }
 
-function versionStateText({ state, bad_pages: badCount, rewrite_pending: isPending }) {
-  return state + (badCount > 0 ? ", damaged" : "") + (isPending === 1 ? ", rewrite pending" : "");
+/** It changes with the served version, so that a click does not outlast a switch or a load. */
+function versionId({ name, info }, { version, loaded_at_ms: loadedAtMs }) {
+  return JSON.stringify([name, info.served, version, loadedAtMs]);
+}
+
+function versionStateText(version) {
+  return [
+    version.state,
+    ...version.is_update === 1 ? ["update"] : [],
+    ...version.bad_pages > 0 ? ["damaged"] : [],
+    ...version.rewrite_pending === 1 ? ["rewrite pending"] : [],
+  ].join(", ");
 }
 
 function columnRows({ key, columns, rows, live_key: liveKey }) {

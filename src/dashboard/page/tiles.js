@@ -43,7 +43,7 @@ export const OVERVIEW_TILES = [
     detail: ({ now: { memory: { limitBytes, refusedWrites } } }) =>
       `of ${bytesText(limitBytes)}` +
       (refusedWrites === 0 ? "" : `, ${pluralText(refusedWrites, "write")} refused`),
-    isWarning: ({ now }) => now.memory.isNearlyFull > 0 || now.memory.refusedWrites > 0,
+    isWarning: ({ now, recent }) => now.memory.isNearlyFull > 0 || recent("refusedPerS") > 0,
     part: ({ now }) => now.memory.usedBytes / now.memory.limitBytes,
   },
   {

@@ -55,8 +55,57 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
     await until("the new value", async () => await value.inputValue() === "new");
     await value.fill("unsaved");
     await runAndReturn("SET user:70 newer");
-    await untilText(message, /^The edit has not been saved\.$/);
+    await untilText(
+      message,
+      /^Another client has changed the key\. The edit has not been saved\.$/,
+    );
     assert.equal(await value.inputValue(), "unsaved");
+  });
+
+  await t.step("follows the open key's TTL and values, and redraws only what changes", async () => {
+    await ask("HSET", "open", "a", "old", "b", "long ".repeat(50));
+    await ask("EXPIRE", "open", "3600");
+    await openKey(page, "open");
+    await untilText(page.locator("#key-left"), /^expires in 59 min/);
+    await fields.locator("summary").click();
+    await ask("EXPIRE", "open", "60");
+    await ask("HSET", "open", "a", "new", "c", "added");
+    await untilText(page.locator("#key-left"), /^expires in \d\d s$/);
+    await untilText(fields, /^anew.*cadded/);
+    await untilText(page.locator("#key-facts"), /3 fields/);
+    assert.equal(await fields.locator("details[open]").count(), 1);
+    await ask("SET", "open", "a string");
+    await until("the string", async () => await value.inputValue() === "a string");
+    await ask("DEL", "open");
+    await untilText(message, /^The key no longer exists\.$/);
+    await ask("SET", "open", "back");
+    await until("the new string", async () => await value.inputValue() === "back");
+    assert.equal(await message.textContent(), "");
+  });
+
+  await t.step("saves once for a double click, and adds no field without a name", async () => {
+    const doubleClick = async (name: string, write: string): Promise<void> => {
+      const clicked = Promise.withResolvers<void>();
+      await page.route("**/v1/command", async (route) => {
+        await clicked.promise;
+        await route.continue();
+      });
+      await ask("CONFIG", "RESETSTAT");
+      await page.getByRole("button", { name }).dblclick();
+      clicked.resolve();
+      await untilText(page.locator("#key-panel"), /Saved\.|Field saved\./);
+      await page.unrouteAll({ behavior: "wait" });
+      assert.match(`${await ask("INFO", "commandstats")}`, new RegExp(`_${write}:calls=1,`));
+    };
+    await value.fill("twice");
+    await doubleClick("Save value", "set");
+    await ask("HSET", "twice", "f", "v");
+    await openKey(page, "twice");
+    await click("Add field");
+    await click("Save field");
+    await page.getByLabel("Field name").fill("g");
+    await doubleClick("Save field", "hsetnx");
+    assert.deepEqual(await ask("HKEYS", "twice"), ["f", "g"]);
   });
 
   await t.step("follows an extended TTL, and drops the keys that are gone", async () => {
@@ -106,6 +155,7 @@ Deno.test("the Keys page", needs("chromium"), async (t) => {
     await save("changed", /^Field saved\.$/);
     await untilText(fields, /^fchanged1 h/);
     await click("f");
+    await page.getByLabel("Field value").fill("mine");
     await ask("HSET", "parts", "f", "theirs");
     await save("mine", /another client has changed/);
     await click("Add field");

@@ -56,7 +56,8 @@ Deno.test(
     const { page, errors } = await browser.open("about:blank");
     await page.routeWebSocket("**/ws", (socket) => {
       const send = (text: string): void => socket.send(text);
-      const client = { feedDenial: null, waitingBytes: 0, mayRun: () => false, send };
+      const denied = { mayRun: () => false, mayChangeSomeKey: () => false };
+      const client = { feedDenial: null, waitingBytes: 0, ...denied, send };
       socket.onMessage((text) => {
         const { subscribe, after = 0, dayFrom } = JSON.parse(String(text));
         if (subscribe === undefined) return;

@@ -36,8 +36,8 @@ Deno.test({
     assert.ok(leftS > 4000 && leftS <= 5000, `it keeps its TTL, not ${leftS}`);
 
     // Somebody else was quicker.
-    await client.command("SET", key, "theirs", "KEEPTTL");
     await value.fill("mine");
+    await client.command("SET", key, "theirs", "KEEPTTL");
     await page.getByRole("button", { name: "Save value" }).click();
     await untilText(message, /^Not saved/);
     assert.equal(plain(await client.command("GET", key)), "theirs");

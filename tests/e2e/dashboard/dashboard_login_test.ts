@@ -44,7 +44,8 @@ Deno.test("the dashboard keeps nothing of a former user", need, async () => {
   await runInConsole(page, "GET a:1");
   await client.command("ACL", "DELUSER", "ann");
   await untilText(page.locator("#state"), /^login required$/);
-  assert.ok(await page.locator("#console-output").isHidden());
+  await untilText(page.getByRole("dialog"), /no longer accepts the password/);
+  assert.doesNotMatch(await contentOf(page), /secret|a:1/);
 
   await logIn(page, "bob", "pw");
   await page.locator("#console-output").waitFor();
@@ -90,6 +91,9 @@ Deno.test("the dashboard reports a restart, after which it may need no login", n
   assert.ok(await page.getByRole("button", { name: "Log out" }).isHidden());
   await page.reload();
   await notice.getByRole("button", { name: "Dismiss" }).click();
+  assert.ok(await notice.isHidden());
+  await page.reload();
+  await untilText(page.locator("#facts"), /worker/);
   assert.ok(await notice.isHidden());
 
   await second.kill();

@@ -54,12 +54,21 @@ Deno.test(
     const count = refusedCount.toLocaleString("en");
     await untilText(
       page.locator("#memory-notice.failing"),
-      new RegExp(`refused ${count} writes.*raise`, "s"),
+      new RegExp(`refused ${count} writes, most recently at \\d\\d:\\d\\d:\\d\\d.*raise`, "s"),
     );
     await untilText(page.locator("#tile-memory .detail"), new RegExp(`${count} writes refused$`));
     await untilText(page.locator("#tile-requests .detail"), new RegExp(`^${count} errors so far$`));
     await goTo(page, "Keys");
     assert.ok(await notice.isVisible());
+
+    await client.command("CONFIG", "SET", "maxmemory", `${Math.round(LIMIT_BYTES / 0.86)}`);
+    const relief = await untilText(
+      notice,
+      /^There is free memory again.*none since \d\d:\d\d:\d\d/,
+    );
+    assert.match(relief, /about 8\d % of maxmemory/);
+    assert.doesNotMatch(relief, /make room/);
+    assert.equal(await page.locator("#memory-notice.failing").count(), 0);
 
     await client.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
     await client.command("CONFIG", "RESETSTAT");

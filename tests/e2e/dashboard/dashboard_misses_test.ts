@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { TestBrowser } from "../../support/clients/browser.ts";
 import { untilText } from "../../support/clients/dashboard_page.ts";
 import { needs } from "../../support/needs.ts";
-import { CHAT, chat, startProxy } from "../../support/proxy/proxy_client.ts";
+import { CHAT, chat, EMBEDDINGS, startProxy } from "../../support/proxy/proxy_client.ts";
+import { ServerClock } from "../../support/servers/server_clock.ts";
 
 Deno.test("an operator sees why requests miss, but no prompt", needs("chromium"), async () => {
   await using setup = await startProxy();
@@ -27,6 +28,23 @@ Deno.test("an operator sees why requests miss, but no prompt", needs("chromium")
     await page.setViewportSize({ width, height: 800 });
     await page.waitForFunction("document.documentElement.scrollWidth <= innerWidth");
   }
+  assert.deepEqual(errors, []);
+});
+
+Deno.test("the first screen says that a batch's input has expired", needs("chromium"), async () => {
+  using clock = new ServerClock();
+  await using setup = await startProxy({ clock, flags: ["--proxy-ttl", "8s"] });
+  const { proxy, server } = setup;
+  for (const [pauseMs, input] of [[0, ["a"]], [5000, ["b"]], [4000, ["a", "b"]]] as const) {
+    clock.advance(pauseMs);
+    await proxy.post(EMBEDDINGS, { input });
+  }
+  await using browser = await TestBrowser.start();
+  const { page, errors } = await browser.open(`http://127.0.0.1:${server.httpPort}/#/inference`);
+  const row = page.locator("#reasons tr", { hasText: "gone" });
+  await untilText(row, /^gone1 repeated request found no entry.*raise the TTL/);
+  const { y, height } = (await row.boundingBox())!;
+  assert.ok(y + height < page.viewportSize()!.height, `it ends at ${y + height} px`);
   assert.deepEqual(errors, []);
 });
 

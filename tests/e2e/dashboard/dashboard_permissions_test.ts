@@ -31,8 +31,23 @@ Deno.test({
     assert.match(await runInConsole(page, "del a:1"), /^\(error\) NOPERM/);
     await openKey(page, "a:1");
     assert.equal(await page.getByLabel("Value", { exact: true }).inputValue(), "hers");
-    await page.getByRole("button", { name: "Save value" }).click();
+    const buttons = page.locator("#key-panel").getByRole("button");
+    assert.deepEqual(await buttons.allTextContents(), ["Reload"]);
+    await client.command("HSET", "a:2", "f", "v");
+    await openKey(page, "a:2");
+    await untilText(page.locator("#key-rows tbody"), /^fv/);
+    assert.deepEqual(await buttons.allTextContents(), ["Field", "Value", "TTL", "Reload"]);
+    await client.command("ACL", "SETUSER", "ann", "+del");
+    await page.getByRole("button", { name: "Delete…" }).waitFor();
+    await client.command("ACL", "SETUSER", "ann", "resetkeys", "%R~a:*", "+@all", "-config");
+    await page.getByRole("button", { name: "Delete…" }).waitFor({ state: "hidden" });
+    assert.deepEqual(await buttons.allTextContents(), ["Field", "Value", "TTL", "Reload"]);
+
+    await client.command("ACL", "SETUSER", "ann", "resetkeys");
     await untilText(page.locator("#key-message"), /^NOPERM/);
+    assert.ok(await page.locator("#key-rows").isHidden());
+    await goTo(page, "Cluster");
+    await page.getByText("This user has no permission to run CONFIG GET.").waitFor();
   },
 });
 

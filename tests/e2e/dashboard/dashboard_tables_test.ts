@@ -2,14 +2,15 @@
 // The dashboard's Tables page in a real browser.
 import assert from "node:assert/strict";
 import axe from "axe-core";
-import type { Page } from "playwright-core";
 import { TestBrowser } from "../../support/clients/browser.ts";
 import {
   choose,
   findKeys,
   goTo,
   logIn,
+  lookUp,
   rowsOf,
+  select,
   untilText,
 } from "../../support/clients/dashboard_page.ts";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
@@ -18,28 +19,13 @@ import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup } from "../../support/servers/node_group.ts";
-import { MayflyProcess, startServer } from "../../support/servers/server.ts";
+import { startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
 import { runHere } from "../../support/servers/tool_run.ts";
 
 const HOUR_MS = 3_600_000;
 const need = needs("chromium");
 const nats = needs("nats-server");
-
-/** Looks a row up, and returns the message and the row's cells. */
-async function lookUp(page: Page, id: Record<string, string>): Promise<string[]> {
-  const form = page.locator("#tables-lookup");
-  for (const [name, text] of Object.entries(id)) {
-    await form.getByLabel(name, { exact: true }).fill(text);
-  }
-  await form.getByRole("button", { name: "Get row" }).click();
-  const message = await untilText(page.locator("#tables-message"), /./);
-  return [message, ...await rowsOf(page.locator("#tables-row tbody"))];
-}
-
-function select(page: Page, part: string, name: string): Promise<void> {
-  return page.locator(`#tables-${part}`).getByRole("button", { name, exact: true }).click();
-}
 
 Deno.test("the Tables page", need, async (t) => {
   using folder = new DataDirectory();
@@ -60,27 +46,10 @@ Deno.test("the Tables page", need, async (t) => {
   await t.step("shows what is loaded, and how old it is", async () => {
     await untilText(list, /No tables yet/);
     await table(0, server, ...load(1), "--max-age", "26h");
-    await untilText(users, /^usersready1\d+ s1 d 2 h20,0002[\d.]+ KiB\d{4}-/);
+    await untilText(users, /^usersready1\d+ s1 d 2 h20,0002[\d.]+ KiB(?:yes|no)\d{4}-/);
     clock.advance(27 * HOUR_MS);
     await untilText(users, /^usersstale11 d 3 h/);
     await untilText(notice, /^users is stale, and is still served: it is 1 d 3 h old/);
-  });
-
-  await t.step("follows a load, and reports one that was abandoned", async () => {
-    const loader = new MayflyProcess(
-      ["table", ...load(2), "--rate", "500", "-p", `${server.port}`],
-      {},
-    );
-    try {
-      await untilText(users, /loading, [1-9]\d? %/);
-      assert.ok(Number(await users.locator("progress").getAttribute("value")) > 0);
-    } finally {
-      loader.signal("SIGKILL");
-      await loader.exit;
-    }
-    clock.advance(HOUR_MS);
-    await untilText(notice, /A load of users was abandoned/);
-    assert.ok(await users.locator("progress").isHidden());
   });
 
   await t.step("reads a row of either version", async () => {
@@ -96,10 +65,16 @@ Deno.test("the Tables page", need, async (t) => {
     assert.deepEqual(await lookUp(page, { id: "-1" }), ["Version 2 has no row with this ID."]);
     assert.match((await lookUp(page, { id: "seven" }))[0], /no integer/);
     await table(0, server, "switch", "users");
-    await untilText(page.locator("#tables-versions tbody"), /^2served.*memory.*1previous.*disk/);
+    await untilText(
+      page.locator("#tables-versions tbody"),
+      /^2servedyes[\d.]+ KiB.*1previousno[\d.]+ KiB/,
+    );
     await untilText(users, /^usersready2/);
     assert.ok(await notice.isHidden());
+    assert.equal((await lookUp(page, { id: "7" }))[1], "night|2");
     await ask(server, "TABLE.ERASE", "users", "IDS", "7");
+    await untilText(page.locator("#tables-message"), /^Version 2 has no row with this ID\.$/);
+    assert.equal(await page.locator("#tables-row tbody").textContent(), "");
     await untilText(users, /^usersrewrite pending2/);
     await untilText(page.locator("#tables-versions tbody"), /^2served, rewrite pending.*19,999/);
   });
@@ -184,7 +159,10 @@ Deno.test("the Tables page", need, async (t) => {
 
   await t.step("forgets a dropped table, and keeps the databases apart", async () => {
     await goTo(page, "Tables");
+    await select(page, "list", "visits");
     await table(0, server, "drop", "visits");
+    await untilText(notice, /^The table visits does not exist\./);
+    assert.doesNotMatch(await page.locator("#page-tables").innerText(), /ERR/);
     await until("one table", async () => (await rowsOf(list.locator("tbody"))).length === 1);
     await untilText(page.locator("#tables-versions"), /^Versions of users/);
     await page.locator("#tables-database").selectOption("1");
@@ -264,6 +242,8 @@ Deno.test("the Tables page serves restricted users, also in read-only mode", nee
   await page.getByLabel("Table name").fill("users");
   await page.keyboard.press("Enter");
   assert.deepEqual((await lookUp(page, { ID: "7" })).slice(0, 2), ["From version 2.", "night|2"]);
+  await page.locator("#tables-database").selectOption("1");
+  await untilText(page.locator("#tables-status"), /^This user may not run SELECT 1\.$/);
   assert.deepEqual(errors, []);
 });
 

@@ -43,6 +43,22 @@ export async function choose(page: Page, label: string): Promise<void> {
   await page.locator("fieldset").getByText(label, { exact: true }).click();
 }
 
+/** Looks a table's row up, and returns the message and the row's cells. */
+export async function lookUp(page: Page, id: Record<string, string>): Promise<string[]> {
+  const form = page.locator("#tables-lookup");
+  for (const [name, text] of Object.entries(id)) {
+    await form.getByLabel(name, { exact: true }).fill(text);
+  }
+  await form.getByRole("button", { name: "Get row" }).click();
+  const message = await untilText(page.locator("#tables-message"), /./);
+  return [message, ...await rowsOf(page.locator("#tables-row tbody"))];
+}
+
+/** Clicks a table or a version on the Tables page. */
+export function select(page: Page, part: "list" | "versions", name: string): Promise<void> {
+  return page.locator(`#tables-${part}`).getByRole("button", { name, exact: true }).click();
+}
+
 /** Runs a line in the console and returns the text of its reply. */
 export async function runInConsole(page: Page, line: string): Promise<string> {
   await page.getByRole("textbox", { name: "Command" }).fill(line);

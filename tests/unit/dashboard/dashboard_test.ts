@@ -110,6 +110,7 @@ function sampleAt(atMs: number): Sample {
 
 class Listener {
   readonly mayRun = () => true;
+  readonly mayChangeSomeKey = () => true;
   readonly feedDenial = null;
   waitingBytes = 0;
   readonly messages: Record<string, { atMs: number[] } & Record<string, unknown>>[] = [];

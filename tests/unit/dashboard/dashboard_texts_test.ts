@@ -6,6 +6,7 @@ import { CommandCatalog } from "../../../src/dashboard/page/command_catalog.js";
 import { splitLine } from "../../../src/dashboard/page/command_line.js";
 import { QueryRates } from "../../../src/dashboard/page/query_rates.js";
 import { parseMessage, resultText } from "../../../src/dashboard/page/reply_texts.js";
+import { restartText } from "../../../src/dashboard/page/restart_notice.js";
 import { timeMarks } from "../../../src/dashboard/page/time_marks.js";
 import {
   argumentText,
@@ -24,6 +25,14 @@ Deno.test("timeMarks() never repeats a label, and omits seconds for whole minute
     assert.equal(new Set(marks).size, 12, `${marks}`);
     assert.equal(marks[0].length, stepS < 60 ? 8 : 5);
   }
+});
+
+Deno.test("restartText() does not call keys recovered once some have been evicted", () => {
+  const facts = { startedAtMs: 0, hasLog: true, isClusterNode: false };
+  const text = (evictedKeys: number): string =>
+    restartText(facts, { loadedKeys: 900, evictedKeys, notReadyReason: null });
+  assert.match(text(0), /, and recovered 900 keys\./);
+  assert.match(text(400), /, and read 900 keys from disk, but has evicted 400 keys since\./);
 });
 
 Deno.test("argumentText() escapes binary data, and splitLine() reads it back", () => {

@@ -341,6 +341,10 @@ export class SocketClient {
     return commandDenial(this.session, command) === null;
   }
 
+  mayChangeSomeKey(command: string): boolean {
+    return this.session.permissions?.mayChangeSomeKey(command) ?? true;
+  }
+
   /** Why the client may not receive the dashboard feed now, or null. */
   get feedDenial(): string | null {
     return this.session.isAuthenticated ? commandDenial(this.session, "info") : NO_AUTH;

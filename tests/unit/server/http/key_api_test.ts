@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readGroups, readPage } from "../../../../src/dashboard/page/collection_pages.js";
 import { KeyApi } from "../../../../src/dashboard/page/key_api.js";
+import { UserAccess } from "../../../../src/dashboard/page/user_access.js";
 import { HttpPath } from "../../../support/engine/http_path.ts";
 
 const NAMES = Array.from({ length: 250 }, (_, i) => `name ${i}`);
@@ -10,7 +11,7 @@ async function withApi(run: (api: KeyApi, http: HttpPath) => Promise<void>): Pro
   const http = new HttpPath(), { fetch } = globalThis;
   globalThis.fetch = (path, init) => http.request(String(path), init);
   try {
-    await run(new KeyApi(() => null), http);
+    await run(new KeyApi(new UserAccess(() => null)), http);
   } finally {
     globalThis.fetch = fetch;
   }
