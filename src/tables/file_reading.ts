@@ -92,23 +92,30 @@ export function* readIndex(
   throw unreadableFile(source.fileName, "its index is damaged");
 }
 
-/** Reads all pages in order, a chunk at a time. */
+/** Reads pages in order, a chunk at a time. */
 export class PageScan {
   readonly scheme: PageScheme;
   /** The number of the page that `next()` returns. */
-  number: number = 0;
+  number: number;
   readonly #unit: number;
   readonly #starts: Uint32Array;
   #chunk: WordBuffer = WordBuffer.of(0);
   /** The chunk's first page, and the one after its last. */
   #first: number = 0;
-  #end: number = 0;
+  #end: number;
 
-  constructor(readonly source: ByteSource, description: FileDescription, { starts }: FileIndex) {
+  constructor(
+    readonly source: ByteSource,
+    description: FileDescription,
+    { starts }: FileIndex,
+    firstPage: number = 0,
+  ) {
     const { seed, pageCount, binBits, unitBits } = description;
     this.scheme = new PageScheme(seed, pageCount, binBits);
     this.#unit = 2 ** unitBits;
     this.#starts = starts;
+    this.number = firstPage;
+    this.#end = firstPage;
   }
 
   get isDone(): boolean {

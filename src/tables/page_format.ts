@@ -80,6 +80,11 @@ export function seedOf(id: string): number {
   return parseInt(id.slice(0, 8), 16) | 0;
 }
 
+/** Returns a seed that gives the hashes of `seed`, and the pages' marks of `id`. */
+export function relatedSeed(seed: string, id: string): string {
+  return seed.slice(0, 8) + id.slice(8);
+}
+
 export function hashOf(words: Int32Array, start: number, end: number, seed: number): number {
   let hash = seed;
   for (let at = start; at < end; at++) hash = extendHash(hash, words[at]);

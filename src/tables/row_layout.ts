@@ -30,6 +30,7 @@ export type KeyKind = "int64" | "uint64" | "string";
 
 export interface Cell {
   readonly column: TableColumn;
+  readonly isInTail: boolean;
   /** The cell's length, and its offset from the first cell. */
   readonly bytes: number;
   at: number;
@@ -54,15 +55,16 @@ export class RowLayout {
     this.keyTypes = keys.map(({ type }) => type);
     this.keyKinds = this.keyTypes.map(keyKindOf);
     this.cells = columns.map((column) => {
-      const bytes = isVariable(column) ? 4 : widthOf(column.type);
-      return { column, bytes, at: 0, nullBit: NONE, startAt: NONE };
+      const isInTail = isVariable(column);
+      const bytes = isInTail ? 4 : widthOf(column.type);
+      return { column, isInTail, bytes, at: 0, nullBit: NONE, startAt: NONE };
     });
     let at = 0;
     let lastEndAt = NONE;
     for (const cell of this.cells.toSorted((a, b) => Math.min(b.bytes, 4) - Math.min(a.bytes, 4))) {
       cell.at = at;
       at += cell.bytes;
-      if (!isVariable(cell.column)) continue;
+      if (!cell.isInTail) continue;
       cell.startAt = lastEndAt;
       lastEndAt = cell.at;
     }
@@ -78,13 +80,34 @@ export class RowLayout {
   keyEnds({ u8 }: WordViews, word: number): number[] {
     let at = 4 * word;
     return this.keyKinds.map((kind) => {
-      at = kind === "string" ? u8.indexOf(0, at) + 1 : at + INTEGER_KEY_BYTES;
+      at = keyPartEnd(kind, u8, at);
       return at;
     });
   }
 
-  keyWordsAt(memory: WordViews, word: number): number {
-    return Math.ceil(this.keyEnds(memory, word).at(-1)! / 4) - word;
+  keyWordsAt({ u8 }: WordViews, word: number): number {
+    const { keyKinds } = this;
+    let at = 4 * word;
+    for (let i = 0; i < keyKinds.length; i++) at = keyPartEnd(keyKinds[i], u8, at);
+    return Math.ceil(at / 4) - word;
+  }
+
+  /** Returns the word at which the row at `start` has its cells. */
+  firstCellOf(memory: WordViews, start: number): number {
+    if (this.rowWords !== 0) return start + this.rowWords - this.cellWords;
+    return start + this.headWords + this.keyWordsAt(memory, start + this.headWords);
+  }
+
+  /** Returns the offset in bytes of a value in the row whose cells start at the word `first`. */
+  valueStartOf({ i32 }: WordViews, first: number, { isInTail, at, startAt }: Cell): number {
+    if (!isInTail) return 4 * first + at;
+    return 4 * (first + this.cellWords) + (startAt === NONE ? 0 : i32[first + (startAt >> 2)]);
+  }
+
+  valueEndOf({ i32 }: WordViews, first: number, { isInTail, at, bytes }: Cell): number {
+    return isInTail
+      ? 4 * (first + this.cellWords) + i32[first + (at >> 2)]
+      : 4 * first + at + bytes;
   }
 
   /** Returns the key at `word` for a message. */
@@ -99,6 +122,10 @@ export class RowLayout {
       return new TextDecoder().decode(memory.u8.subarray(start, ends[i] - 1));
     }).join(", ");
   }
+}
+
+function keyPartEnd(kind: KeyKind, u8: Uint8Array, at: number): number {
+  return kind === "string" ? u8.indexOf(0, at) + 1 : at + INTEGER_KEY_BYTES;
 }
 
 export function keyKindOf({ name }: ValueType): KeyKind {
@@ -132,6 +159,15 @@ export function isVariable({ type }: TableColumn): boolean {
 
 export function hasNullMark({ name }: ValueType): boolean {
   return name === "float32" || name === "float64";
+}
+
+/** A cell is null if the `mask` of this word, counted from the first cell, has the `mark`. */
+export function nullMarkOf(
+  { column: { type }, at, nullBit }: Cell,
+): { word: number; mask: number; mark: number } {
+  if (type.name === "float32") return { word: at >> 2, mask: -1, mark: NULL_SINGLE };
+  if (type.name === "float64") return { word: (at >> 2) + 1, mask: -1, mark: NULL_DOUBLE };
+  return { word: nullBit >> 5, mask: 1 << nullBit, mark: 1 << nullBit };
 }
 
 /** Whether a cell is null in the row whose cells start at the word `first`. */

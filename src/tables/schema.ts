@@ -110,7 +110,11 @@ function isLiveType({ name, element }: ValueType, length: number | undefined): b
 }
 
 export function hasSameType(a: TableColumn, b: TableColumn): boolean {
-  return typeText(a.type, a.length) === typeText(b.type, b.length);
+  return typeTextOf(a) === typeTextOf(b);
+}
+
+export function typeTextOf({ type, length }: TableColumn): string {
+  return typeText(type, length);
 }
 
 function hasValidLiveColumns({ keys, columns, live }: Schema): boolean {

@@ -32,10 +32,11 @@ export class SurvivingPages {
     description: FileDescription,
     index: FileIndex,
     erased: ErasedKeys,
+    firstPage: number = 0,
   ) {
     const { schema, seed, rowCount } = description;
     this.contents = { schema: erased.reduce(schema), seed, rowCount: rowCount - erased.count };
-    this.#scan = new PageScan(source, description, index);
+    this.#scan = new PageScan(source, description, index, firstPage);
     this.#layout = new RowLayout(schema);
     this.#directory = new PageDirectory({ ...description, firstSlices: index.firstSlices });
     this.#erased = erased;

@@ -1,5 +1,5 @@
 // Bytes that are also read as words.
-import { copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
+import { copyExactly, copyShort, SHORT_COPY_BYTES_MAX } from "../bytes/short_copy.ts";
 
 /** `copyShort()` may touch this many bytes after a range. */
 export const SLACK_BYTES = 8;
@@ -55,6 +55,19 @@ export function copyWords(
 ): void {
   if (4 * (end - start) > SHORT_COPY_BYTES_MAX) to.i32.set(from.i32.subarray(start, end), at);
   else copyShort(from.view, 4 * start, 4 * end, to.view, 4 * at);
+}
+
+/** Copies the bytes `[start, end)` to the byte `at`, without touching any after them. */
+export function copyBytes(
+  from: DataView,
+  start: number,
+  end: number,
+  to: WordViews,
+  at: number,
+): void {
+  const count = end - start;
+  if (count <= SHORT_COPY_BYTES_MAX) copyExactly(from, start, count, to.view, at);
+  else to.u8.set(new Uint8Array(from.buffer, from.byteOffset + start, count), at);
 }
 
 /** Copies `count` single words, which are `fromStep` apart and then `toStep` apart. */

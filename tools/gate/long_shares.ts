@@ -22,6 +22,7 @@ export const REQUIRED: readonly string[] = [
   "contract/redis_side_by_side",
   "matrix/matrix",
   "e2e/cluster/cluster_failover",
+  "e2e/tables/table_model",
   "e2e/proxy/never_worse",
   "e2e/proxy/real_ollama",
   "unit/proxy/version_simulation",

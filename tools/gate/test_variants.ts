@@ -70,6 +70,7 @@ export const THOROUGH_LOOPS: Readonly<Record<string, Variant["env"]>> = {
   "tests/crash/kill_test.ts": { MAYFLY_CRASH_ROUNDS: "50" },
   "tests/crash/missing_keys_test.ts": { MAYFLY_TRAFFIC_SCALE: "3" },
   "tests/e2e/proxy/overlapping_batches_test.ts": { MAYFLY_PROXY_BATCHES: "2000" },
+  "tests/e2e/tables/table_model_test.ts": { MAYFLY_MODEL_ROUNDS: "12" },
   "tests/e2e/tcp/protocol_fuzz_test.ts": { MAYFLY_FUZZ_MS: "15000" },
 };
 

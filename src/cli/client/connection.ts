@@ -139,8 +139,12 @@ export class Connection implements Disposable {
     }
   }
 
-  /** Reads `count` replies without decoding their strings. */
-  protected async readRaw(count: number, onError: (text: string) => void): Promise<RawReply[]> {
+  /** Reads `count` replies without decoding their strings. One of the length of `into` is copied there. */
+  protected async readRaw(
+    count: number,
+    onError: (text: string) => void,
+    into?: Uint8Array,
+  ): Promise<RawReply[]> {
     const { replies } = this, list: RawReply[] = [];
     while (list.length < count) {
       if (!replies.next()) await this.readPart();
@@ -148,7 +152,11 @@ export class Connection implements Disposable {
       if (kind === ERROR) onError(replies.text());
       if (replies.isNull) list.push(null);
       else if (kind === LIST) list.push(await this.readRaw(number, onError));
-      else list.push(kind === INTEGER ? number : pooledCopy(bytes, start, end));
+      else if (kind === INTEGER) list.push(number);
+      else if (end - start === into?.length) {
+        into.set(bytes.subarray(start, end));
+        list.push(into);
+      } else list.push(pooledCopy(bytes, start, end));
     }
     return list;
   }

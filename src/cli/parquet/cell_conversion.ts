@@ -1,8 +1,9 @@
-// Converts a file's cells exactly into those of a type that its column shares with other files.
+// Converts a file's cells exactly into those of the type that its column has in a table.
 import { numberReader } from "../../tables/number_values.ts";
 import { decimalText, timeText } from "../../tables/value_text.ts";
 import {
   isDate,
+  isDecimal,
   isFloat,
   isScalar,
   isUnsigned,
@@ -15,17 +16,23 @@ import { Cells } from "./cells.ts";
 import { type Column, mapCells, type Reading } from "./column.ts";
 import { hasSign, integerCells, integerOf } from "./integer_cells.ts";
 
+export const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
+const SHOWN_LENGTH_MAX = 200;
 const SECONDS_PER_DAY = 86_400n;
 const DATE64_DIGITS = 3;
 const INT64_MAX: bigint = 2n ** 63n - 1n;
 
 /** A value that a type cannot hold exactly. */
 export class UnfitValue extends Error {
-  constructor(value: bigint, from: ValueType, to: ValueType) {
-    const isTime = isDate(from) || from.name === "timestamp";
-    const text = isTime ? timeText(from, value) : decimalText(value, from.digits ?? 0);
-    super(`the value ${text} does not fit ${typeText(to)}`);
+  constructor(value: bigint | number, from: ValueType, to: ValueType) {
+    super(`the value ${textOf(value, from)} does not fit ${typeText(to)}`);
   }
+}
+
+function textOf(value: bigint | number, type: ValueType): string {
+  if (typeof value === "number") return `${value}`;
+  const isTime = isDate(type) || type.name === "timestamp";
+  return isTime ? timeText(type, value) : decimalText(value, type.digits ?? 0);
 }
 
 /** Returns a column with the values of another as a type that holds its type. */
@@ -38,8 +45,12 @@ export function readAs(column: Column, reading: Reading): Column {
 
 /** Returns cells that each start with the bytes that a table stores for `to`. Throws an `UnfitValue`. */
 export function convertedCells(cells: Cells, from: ValueType, to: ValueType): Cells {
-  if (widthOf(to) === VARIABLE || from.name === "null") return cells;
+  if (from.name === "null") return cells;
+  if (to.form === "uuid" && from.form !== "uuid") return checkedUuids(cells);
+  if (widthOf(to) === VARIABLE) return cells;
   if (isFloat(to)) return from.name === to.name ? cells : floatCells(cells, from, to);
+  if (isFloat(from)) return convertedCells(wholeCells(cells, from, to), { name: "int64" }, to);
+  if (isDecimal(to)) checkPrecision(cells, from, to);
   if (from.name === to.name && from.digits === to.digits) {
     if (cells.width === Math.max(4, widthOf(to))) return cells;
   }
@@ -113,14 +124,50 @@ function resized(
   return result;
 }
 
+/** pandas turns integers with nulls into floats. */
+function wholeCells({ view, width, count }: Cells, from: ValueType, to: ValueType): Cells {
+  const read = numberReader(from, false)!;
+  return integerCells(Array.from({ length: count }, (_, i) => {
+    const value = read(view, i * width);
+    if (!Number.isInteger(value)) throw new UnfitValue(value, from, to);
+    return BigInt(value);
+  }));
+}
+
+function checkPrecision(cells: Cells, from: ValueType, to: ValueType): void {
+  const digits = to.precision! - digitsOf(to) + digitsOf(from);
+  if (isDecimal(from) && from.precision! <= digits) return;
+  const end = 10n ** BigInt(Math.max(0, digits));
+  for (let i = 0; i < cells.count; i++) {
+    const value = integerOf(cells, i, hasSign(cells, from));
+    if (value >= end || value <= -end) throw new UnfitValue(value, from, to);
+  }
+}
+
+function checkedUuids(texts: Cells): Cells {
+  const cells = new Cells();
+  for (let i = 0; i < texts.count; i++) {
+    const text = texts.textOf(i).toLowerCase();
+    if (!UUID.test(text)) {
+      const shown = JSON.stringify(texts.textOf(i).slice(0, SHOWN_LENGTH_MAX));
+      throw new Error(`the value ${shown} is no UUID`);
+    }
+    cells.addText(text);
+  }
+  return cells;
+}
+
 function floatCells(cells: Cells, from: ValueType, to: ValueType): Cells {
   const Floats = widthOf(to) === 8 ? Float64Array : widthOf(to) === 4 ? Float32Array : Float16Array;
   const floats = new Floats(cells.count);
   const read = isFloat(from) ? numberReader(from, false)! : null;
   const isSigned = hasSign(cells, from);
   for (let i = 0; i < floats.length; i++) {
-    if (read !== null) floats[i] = read(cells.view, i * cells.width);
-    else {
+    if (read !== null) {
+      const value = read(cells.view, i * cells.width);
+      floats[i] = value;
+      if (!Object.is(floats[i], value)) throw new UnfitValue(value, from, to);
+    } else {
       const integer = integerOf(cells, i, isSigned);
       floats[i] = Number(integer);
       const isExact = Number.isFinite(floats[i]) && BigInt(floats[i]) === integer;

@@ -118,6 +118,25 @@ function commonTimestamp(a: ColumnType, b: ColumnType): ColumnType | null {
   };
 }
 
+/** Returns whether `convertedCells()` can give the values of `type` the type `to`, or else refuse each. */
+export function isConvertible(type: ColumnType, to: ValueType): boolean {
+  if (type.unsupported !== undefined) return false;
+  if (type.name === "null") return true;
+  if (!isScalar(type) || !isScalar(to)) {
+    const parts = partsOf(type);
+    const partOf = (index: number): ValueType | undefined =>
+      to.name === "struct"
+        ? to.fields!.find(({ name }) => name === type.fields![index].name)?.type
+        : partsOf(to)[index];
+    return type.name === to.name && parts.length === partsOf(to).length &&
+      parts.every((part, i) => partOf(i) !== undefined && isConvertible(part, partOf(i)!));
+  }
+  if (isFloat(to) && isDecimal(type)) return type.digits === 0;
+  if (to.name === "string" || to.name === "null") return type.name === to.name;
+  if (to.name === "date64") return isDate(type);
+  return commonScalar(to, type) !== null;
+}
+
 /** Returns whether every value of the type `old` is one of `type` too. */
 export function holdsAll(type: ValueType, old: ValueType): boolean {
   if (!isScalar(type) && !isScalar(old)) {

@@ -2,6 +2,7 @@
 import { parseIsoTime } from "../../tables/value_text.ts";
 import { isDate, isDecimal, isFloat, isInteger, widthOf } from "../../tables/value_type.ts";
 import { digitsOf } from "./cell_conversion.ts";
+import { UUID } from "./cell_conversion.ts";
 import { Cells } from "./cells.ts";
 import type { ColumnType } from "./column.ts";
 import { integerCells } from "./integer_cells.ts";
@@ -12,7 +13,6 @@ const FLOAT = /^(?:-?\d+(?:\.\d+)?(?:e[+-]?\d+)?|-?inf|nan)$/i;
 const DAY = /^\d{4}-\d\d-\d\d$/;
 /** The writers give a time its seconds. */
 const TIME = /^\d{4}-\d\d-\d\d(?:$|.\d\d:\d\d:)/;
-const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 const DAY_NS = 86_400_000_000_000n;
 const NS_DIGITS = 9;
 

@@ -1,4 +1,5 @@
 // The errors about keys that a load and an import share.
+import { ROW_BYTES_MAX } from "../../tables/schema.ts";
 import { isFloat } from "../../tables/value_type.ts";
 import { type ColumnType, nameOf } from "../parquet/column.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
@@ -32,6 +33,10 @@ export function keyTypeError(column: string, type: ColumnType): Error {
     `the key's column ${JSON.stringify(column)} has the type ${nameOf(type)}${hint}: ` +
       "convert it to integers or strings",
   );
+}
+
+export function longRowError(shownKey: string): Error {
+  return new Error(`the row with the key ${shownKey} is longer than ${ROW_BYTES_MAX} bytes`);
 }
 
 export function shown(key: string): string {

@@ -61,11 +61,11 @@ export class NodeLink {
     return counts;
   }
 
-  /** Sends a command that is safe to repeat. Throws an ErrorReply. */
-  ask(command: Words): Promise<RawReply> {
+  /** Sends a command that is safe to repeat. Throws an ErrorReply. A reply of its length fills `into`. */
+  ask(command: Words, into?: Uint8Array): Promise<RawReply> {
     this.#commands.clear();
     addCommand(this.#commands, command);
-    return this.#send(command[0] as string);
+    return this.#send(command[0] as string, into);
   }
 
   /** Sends the command `name` for each key. `onReply` finds each reply in `connection.replies`. */
@@ -107,9 +107,11 @@ export class NodeLink {
     return this.#send(name);
   }
 
-  async #send(name: string): Promise<RawReply> {
+  async #send(name: string, into?: Uint8Array): Promise<RawReply> {
     const { connection, database } = this;
-    const reply = await this.#untilClosed(() => connection.queryBatch(this.#commands, database));
+    const reply = await this.#untilClosed(() =>
+      connection.queryBatch(this.#commands, database, into)
+    );
     if (reply instanceof ErrorReply) throw new ErrorReply(connection.name, name, reply.reason);
     return reply;
   }

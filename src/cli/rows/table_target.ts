@@ -34,6 +34,7 @@ export class TableTarget implements Disposable {
   readonly #setup: readonly string[] | null;
   #idle: NodeLink[] = [];
   readonly #busy = new Set<NodeLink>();
+  #isClosed: boolean = false;
 
   private constructor(
     seed: Endpoint,
@@ -97,6 +98,7 @@ export class TableTarget implements Disposable {
         endsAtMs ??= performance.now() + FAILOVER_MS_MAX;
         if (!this.#mayPass(error) || performance.now() > endsAtMs) throw error;
         await sleep(REDIRECT_RETRY_MS);
+        if (this.#isClosed) throw error;
       }
     }
   }
@@ -129,6 +131,7 @@ export class TableTarget implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     this.#watch?.[Symbol.dispose]();
     for (const link of [...this.#idle, ...this.#busy]) link.close();
   }
@@ -145,7 +148,7 @@ export class TableTarget implements Disposable {
   }
 
   #mayPass(error: unknown): boolean {
-    if (this.map === null) return false;
+    if (this.map === null || this.#isClosed) return false;
     return error instanceof ConnectionError ||
       error instanceof ErrorReply && IS_REDIRECTED.test(error.reason);
   }

@@ -2,12 +2,12 @@
 import { FileBuilder } from "../../tables/file_builder.ts";
 import { fileBytesOf } from "../../tables/file_format.ts";
 import type { RowRate } from "../rows/row_rate.ts";
-import type { EncodedVersion } from "./encoded_version.ts";
 import type { LoadClaim } from "./load_claim.ts";
+import type { NewVersion } from "./new_version.ts";
 
 /** Returns the length of the file. */
 export async function uploadFile(
-  version: EncodedVersion,
+  version: NewVersion,
   claim: LoadClaim,
   rate: RowRate,
   warn: (text: string) => void,
@@ -24,7 +24,7 @@ export async function uploadFile(
   const builder = new FileBuilder(plan, plan.unitBits);
   let chunkRows = 0;
   let doneCount = 0;
-  for (const page of version.pages()) {
+  for await (const page of version.pages()) {
     builder.add(page.bytes);
     chunkRows += page.rowCount;
     const isLast = page.number === plan.pageCount - 1;

@@ -5,7 +5,6 @@ import { numberReader } from "../../tables/number_values.ts";
 import type { TableColumn } from "../../tables/schema.ts";
 import { isSparkVector, NO_VECTOR, SparkVector } from "../../tables/spark_vector.ts";
 import { isNested } from "../../tables/value_type.ts";
-import type { Cells } from "../parquet/cells.ts";
 
 /** The first row with a length. */
 interface Example {
@@ -30,15 +29,14 @@ export class ListLengths {
     return hasLengths ? new ListLengths(column) : null;
   }
 
-  /** Looks at a value that is no null. Returns whether `add()` must follow, with its row's key. */
-  isNew(values: Cells, index: number): boolean {
+  /** Looks at the value in `[start, end)`. Returns whether `add()` must follow, with its row's key. */
+  isNew(view: DataView, start: number, end: number): boolean {
     const examples = this.#examples;
     if (examples.length > 1) return false;
     const { type } = this.column;
-    const start = values.startOf(index);
     this.#length = type.name === "list"
-      ? values.view.getUint32(start, true) % HAS_NULLS
-      : vector.open(values.view, start, values.endOf(index), type);
+      ? view.getUint32(start, true) % HAS_NULLS
+      : vector.open(view, start, end, type);
     if (this.#length === 0) this.#emptyCount++;
     return this.#length !== 0 && this.#length !== examples[0]?.length;
   }
@@ -47,9 +45,13 @@ export class ListLengths {
     this.#examples.push({ key, length: this.#length });
   }
 
-  /** Returns the column with its length, if it has one. Its lists stay fixed only if all have it. */
+  /**
+   * Returns the column with its length, if it has one. Its lists stay fixed only if all have it. A served
+   * column keeps its length when an update leaves it no values.
+   */
   describe(column: TableColumn): TableColumn {
-    const length = this.#examples[0]?.length ?? (this.#emptyCount > 0 ? 0 : NO_VECTOR);
+    const length = this.#examples[0]?.length ?? this.column.length ??
+      (this.#emptyCount > 0 ? 0 : NO_VECTOR);
     const hasLength = length !== NO_VECTOR && this.#examples.length < 2;
     const { form, ...plain } = column.type;
     const hasGaps = hasLength && length > 0 && this.#emptyCount > 0;

@@ -9,13 +9,13 @@ import {
   type LiveColumns,
   type Schema,
   STATUS_COLUMN,
+  typeTextOf,
 } from "../../tables/schema.ts";
 import { WordBuffer } from "../../tables/word_buffer.ts";
 import { shown } from "../rows/key_errors.ts";
 import type { KeyEncoder } from "./key_encoder.ts";
 import type { LiveOptions } from "./live_options.ts";
 import type { TypedColumns } from "./typed_columns.ts";
-import { textOf } from "./version_doubts.ts";
 
 /** Throws if the flags do not fit the table's key. */
 export function withLiveColumns(typed: TypedColumns, options: LiveOptions): TypedColumns {
@@ -55,8 +55,10 @@ export function checkLiveTypes({ columns, live }: Schema): void {
     const other = stored.get(column.name) ?? column;
     if (hasSameType(column, other)) continue;
     throw new Error(
-      `the live column ${JSON.stringify(column.name)} is ${textOf(column)}, but the file has it ` +
-        `as ${textOf(other)}: convert it, or leave it out with --columns`,
+      `the live column ${JSON.stringify(column.name)} is ${
+        typeTextOf(column)
+      }, but the file has it ` +
+        `as ${typeTextOf(other)}: convert it, or leave it out with --columns`,
     );
   }
 }

@@ -26,6 +26,7 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   progress: () => number = () => 0;
   /** Whether the server gets one write at a time, and a rest after one that was delayed. */
   sparesReaders: boolean = false;
+  isUpdate: boolean = false;
   /** Why the load was refused, for the server's log. It must have no values of rows. */
   refusal: string | null = null;
   readonly #ending: AbortController = new AbortController();
@@ -36,6 +37,8 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   #isHeld = false;
   /** The first error of the present attempt's writes. */
   #writeError: unknown = null;
+  /** The count of other clients' commands at the last write. */
+  #commandCount: RawReply = null;
   #phase: LoadPhase = "reading";
   #progressAtMs: number = performance.now();
 
@@ -55,9 +58,10 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
     return this.#ending.signal;
   }
 
-  /** Throws if another load holds the table. */
-  async take(): Promise<void> {
-    await this.step("BEGIN");
+  /** Throws if another load holds the table. An update also needs a served version, and no staged one. */
+  async take(...kind: [] | ["UPDATE"]): Promise<void> {
+    await this.step("BEGIN", ...kind);
+    this.isUpdate = kind.length > 0;
     this.#isHeld = true;
     this.#timer = setInterval(
       () => this.#renew().catch((error) => this.#ending.abort(error)),
@@ -74,6 +78,17 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
   step(name: string, ...args: readonly (string | number | Uint8Array)[]): Promise<RawReply> {
     const words = args.map((it) => typeof it === "number" ? String(it) : it);
     return this.client.ask(this.name, ["TABLE.LOAD", name, this.name, this.id, ...words]);
+  }
+
+  /** Runs a check. The server counts its failure as a refusal. */
+  async checking<Result>(check: () => Result | Promise<Result>): Promise<Result> {
+    try {
+      return await check();
+    } catch (error) {
+      // The error may quote a row.
+      if (!this.signal.aborted) this.refusal = "its source or its flags failed a check";
+      throw error;
+    }
   }
 
   /**
@@ -163,9 +178,12 @@ export class LoadClaim<Client extends ClaimClient = TableClient> implements Asyn
 
   async #write(index: number, { offset, bytes }: FileChunk): Promise<void> {
     const startMs = performance.now();
-    await this.step("WRITE", index, offset, bytes);
+    const commandCount = await this.step("WRITE", index, offset, bytes);
     this.noteProgress("writing");
-    if (this.sparesReaders) await this.#backoff.restAfter(startMs);
+    // Without other clients, a delay comes from the disk, and a rest would help nobody.
+    const hasOthers = commandCount !== this.#commandCount;
+    this.#commandCount = commandCount;
+    if (this.sparesReaders && hasOthers) await this.#backoff.restAfter(startMs);
   }
 
   #renew(): Promise<RawReply> {

@@ -1,10 +1,8 @@
-// Builds a version's pages from its shuffled rows, in the order of their numbers.
-import type { PageDirectory } from "../../tables/page_directory.ts";
-import { FIRST_END, type PageScheme } from "../../tables/page_format.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
+// Builds a version's pages from runs of its rows, in the order of their numbers.
+import { type Directory, PageDirectory } from "../../tables/page_directory.ts";
+import { FIRST_END, PageScheme } from "../../tables/page_format.ts";
 import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
-import { Partition, type SortedRows } from "./partition.ts";
-import { PARTITIONS, type Shuffle } from "./shuffle.ts";
+import type { RowRun, SortedRows } from "./row_run.ts";
 
 export interface BuiltPage {
   readonly number: number;
@@ -13,41 +11,44 @@ export interface BuiltPage {
   readonly rowCount: number;
 }
 
-export function* buildPages(
-  shuffle: Shuffle,
-  layout: RowLayout,
-  scheme: PageScheme,
-  directory: PageDirectory,
-): Generator<BuiltPage> {
-  const rows = new Partition(shuffle, layout);
-  const page = new OpenPage(scheme, layout);
-  for (let partition = 0; partition < PARTITIONS; partition++) {
-    const sorted = rows.sort(partition, directory);
-    let next = page.fill(sorted, 0);
-    while (next < sorted.starts.length) {
-      yield page.close();
-      page.startNext();
-      next = page.fill(sorted, next);
-    }
-  }
-  for (; page.number < scheme.pageCount; page.startNext()) yield page.close();
-}
-
-/** A page's rows may come from several partitions. */
-class OpenPage {
-  number = 0;
+/** A page's rows may come from several runs. */
+export class PageBuilder {
+  readonly #scheme: PageScheme;
+  readonly #directory: PageDirectory;
+  /** The open page. */
+  #number: number = 0;
   #words: WordBuffer;
   #end: number;
-  #rowCount = 0;
+  #rowCount: number = 0;
 
-  constructor(readonly scheme: PageScheme, readonly layout: RowLayout) {
-    this.#words = WordBuffer.of(4 * scheme.headerWords);
-    this.#end = scheme.headerWords;
+  constructor(seed: string, directory: Directory) {
+    this.#scheme = new PageScheme(seed, directory.pageCount, directory.binBits);
+    this.#directory = new PageDirectory(directory);
+    this.#words = WordBuffer.of(4 * this.#scheme.headerWords);
+    this.#end = this.#scheme.headerWords;
+  }
+
+  /** Takes the next run, and yields the pages that it completes. */
+  *add(run: RowRun): Generator<BuiltPage> {
+    const sorted = run.sorted(this.#directory);
+    const { rowWords } = run.layout;
+    let next = this.#fill(sorted, 0, rowWords);
+    while (next < sorted.starts.length) {
+      yield this.#close();
+      this.#startNext();
+      next = this.#fill(sorted, next, rowWords);
+    }
+  }
+
+  /** Yields the remaining pages. */
+  *finish(): Generator<BuiltPage> {
+    for (; this.#number < this.#scheme.pageCount; this.#startNext()) yield this.#close();
   }
 
   /** Adds the rows from `first` on, and returns the index of the first on a later page. */
-  fill({ words: from, starts, places }: SortedRows, first: number): number {
-    const { scheme: { binBits, binMask }, layout: { rowWords }, number } = this;
+  #fill({ words: from, starts, places }: SortedRows, first: number, rowWords: number): number {
+    const { binBits, binMask } = this.#scheme;
+    const number = this.#number;
     let next = first;
     let end = this.#end;
     for (; next < starts.length && places[next] >> binBits === number; next++) {
@@ -68,8 +69,9 @@ class OpenPage {
     return next;
   }
 
-  close(): BuiltPage {
-    const { number, scheme } = this;
+  #close(): BuiltPage {
+    const scheme = this.#scheme;
+    const number = this.#number;
     const { i32, u8 } = this.#words;
     // An empty bin still has 0, and ends where the one before it does.
     let end = scheme.headerWords;
@@ -81,9 +83,9 @@ class OpenPage {
     return { number, bytes: u8.subarray(0, 4 * this.#end), rowCount: this.#rowCount };
   }
 
-  startNext(): void {
-    this.number++;
-    this.#end = this.scheme.headerWords;
+  #startNext(): void {
+    this.#number++;
+    this.#end = this.#scheme.headerWords;
     this.#rowCount = 0;
     this.#words.i32.fill(0, 0, this.#end);
   }

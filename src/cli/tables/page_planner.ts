@@ -5,8 +5,7 @@ import { PAGES_MAX } from "../../tables/manifest.ts";
 import { type Directory, PAGE_SLICES_MAX, sliceOf } from "../../tables/page_directory.ts";
 import { BIN_BITS_MAX, headerWordsOf } from "../../tables/page_format.ts";
 import { padded } from "../../tables/word_buffer.ts";
-import type { Partition } from "./partition.ts";
-import type { Shuffle } from "./shuffle.ts";
+import type { RowRun } from "./row_run.ts";
 
 const BLOCK_BYTES = 2 ** BLOCK_UNIT_BITS;
 /** The most rows per bin on average, unless the rows are short. More bins would only take memory. */
@@ -21,6 +20,12 @@ export interface PagePlan extends Directory {
   readonly unitCount: number;
 }
 
+/** An error of some percent only makes the pages a little less full. */
+export interface RowsSize {
+  readonly rowCount: number;
+  readonly rowBytes: number;
+}
+
 export class PagePlanner {
   readonly #unitBits: number;
   #unitCount: number = 0;
@@ -33,11 +38,11 @@ export class PagePlanner {
   /** The open page's first slice, and its bytes before the open slice. */
   #firstSlice: number = 0;
   #pageBytes: number = 0;
-  /** The open slice, which may continue in the next partition. */
+  /** The open slice, which may continue in the next run. */
   #slice: number = 0;
   #sliceBytes: number = 0;
 
-  constructor({ rowBytes, rowCount }: Shuffle) {
+  constructor({ rowBytes, rowCount }: RowsSize) {
     const pageBytes = padded(Math.max(1, rowBytes / FULL_PAGES_MAX), BLOCK_BYTES) - CRC_BYTES;
     this.#unitBits = unitBitsFor(rowBytes, rowCount);
     const fullCount = Math.max(1, Math.min(rowCount, Math.ceil(rowBytes / pageBytes)));
@@ -47,8 +52,8 @@ export class PagePlanner {
     this.#roomBytes = pageBytes - 4 * headerWordsOf(this.#binBits);
   }
 
-  /** Takes the rows of the next partition. */
-  add({ words: { i32 }, starts, hashes, count, layout: { rowWords } }: Partition): void {
+  /** Takes the next run. */
+  add({ words: { i32 }, starts, hashes, count, layout: { rowWords } }: RowRun): void {
     const sliceCount = this.#sliceCount;
     const lowest = this.#slice;
     let highest = lowest;

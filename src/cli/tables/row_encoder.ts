@@ -1,14 +1,14 @@
 // Turns a file's columns into a table's rows, a block at a time, and counts what the schema records.
-import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { hashOf } from "../../tables/page_format.ts";
 import { type Cell, isVariable, RowLayout } from "../../tables/row_layout.ts";
 import { ROW_BYTES_MAX, type TableColumn } from "../../tables/schema.ts";
-import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+import { copyBytes, copyWords, WordBuffer } from "../../tables/word_buffer.ts";
 import { Cells } from "../parquet/cells.ts";
 import { ColumnCursor } from "../parquet/column.ts";
-import { shown } from "../rows/key_errors.ts";
+import { longRowError, shown } from "../rows/key_errors.ts";
 import type { OpenFile } from "../parquet/parquet_dataset.ts";
 import { hasContent, hasValue } from "./blank_columns.ts";
+import { ColumnFacts } from "./column_facts.ts";
 import { setNullBit, writeCells } from "./fixed_cells.ts";
 import type { KeptRows } from "./kept_rows.ts";
 import {
@@ -18,7 +18,6 @@ import {
   KeyEncoder,
   type KeyError,
 } from "./key_encoder.ts";
-import { ListLengths } from "./list_lengths.ts";
 import { LiveKeyCheck } from "./live_declaration.ts";
 import type { Shuffle } from "./shuffle.ts";
 import { storedColumn, type TypedColumns } from "./typed_columns.ts";
@@ -30,16 +29,14 @@ const BLOCK_ROWS_MIN = 16;
 interface TailColumn {
   readonly cell: Cell;
   readonly values: Cells;
-  readonly lengths: ListLengths | null;
 }
 
 export class RowEncoder {
   readonly layout: RowLayout;
+  /** For each column, those of the rows so far. */
+  readonly facts: readonly ColumnFacts[];
   readonly #keys: KeyEncoder;
   readonly #liveKeys: LiveKeyCheck | null;
-  readonly #nullCounts: number[];
-  /** The columns that have a value other than null and NaN. */
-  readonly #filled = new Set<Cell>();
   readonly #tails: ReadonlyMap<Cell, TailColumn>;
   readonly #tailList: readonly TailColumn[];
   #cells: WordBuffer = WordBuffer.of(0);
@@ -49,27 +46,10 @@ export class RowEncoder {
     this.layout = new RowLayout(typed);
     this.#keys = new KeyEncoder(typed.keys);
     this.#liveKeys = typed.live === undefined ? null : new LiveKeyCheck(typed.live, this.layout);
-    this.#nullCounts = typed.columns.map(() => 0);
-    this.#tailList = this.layout.cells.filter(({ column }) => isVariable(column))
-      .map((cell) => ({ cell, values: new Cells(), lengths: ListLengths.of(cell.column) }));
+    this.facts = typed.columns.map((column) => new ColumnFacts(column));
+    this.#tailList = this.layout.cells.filter(({ isInTail }) => isInTail)
+      .map((cell) => ({ cell, values: new Cells() }));
     this.#tails = new Map(this.#tailList.map((tail) => [tail.cell, tail]));
-  }
-
-  /** The columns, with the counts of the rows so far. */
-  get columns(): TableColumn[] {
-    return this.layout.cells.map((cell, i): TableColumn => {
-      const nullCount = this.#nullCounts[i];
-      const isBlank = !this.#filled.has(cell) && nullCount < this.shuffle.rowCount;
-      const column = { ...cell.column, nullCount, ...isBlank && { isBlank } };
-      return this.#tails.get(cell)?.lengths?.describe(column) ?? column;
-    });
-  }
-
-  get unevenColumns(): Map<string, string> {
-    return new Map(this.#tailList.flatMap(({ cell, lengths }) => {
-      const reason = lengths?.unevenness;
-      return reason ? [[cell.column.name, reason]] : [];
-    }));
   }
 
   /** Adds a file's rows to the shuffle, and yields the number of those that are done. */
@@ -107,38 +87,35 @@ export class RowEncoder {
     words.i32.fill(0, 0, stride * count);
     for (const [i, cell] of cells.entries()) {
       const tail = this.#tails.get(cell);
-      if (tail !== undefined) this.#nullCounts[i] += this.#readTail(tail, columns[i], count);
+      const facts = this.facts[i];
+      if (tail !== undefined) this.#readTail(tail, facts, columns[i], count);
       else {
         columns[i].visit(count, (page, start, end, done) => {
           const rows = { words, first: done * stride, stride };
-          this.#nullCounts[i] += writeCells(rows, cell, page, start, end);
-          if (this.#filled.has(cell)) return;
-          if (hasValue(cell.column.type, page, start, end)) this.#filled.add(cell);
+          facts.nullCount += writeCells(rows, cell, page, start, end);
+          facts.isFilled ||= hasValue(cell.column.type, page, start, end);
         });
       }
     }
     return null;
   }
 
-  /** Returns the number of nulls. */
-  #readTail(tail: TailColumn, cursor: ColumnCursor, count: number): number {
-    const { cell, values, lengths } = tail;
-    const { type } = cell.column;
-    let isFilled = this.#filled.has(cell);
+  #readTail(tail: TailColumn, facts: ColumnFacts, cursor: ColumnCursor, count: number): void {
+    const { cell, values } = tail;
+    const { lengths } = facts;
     values.clear();
     cursor.read(count, values);
-    let nullCount = 0;
     for (let row = 0; row < count; row++) {
       if (values.isNull(row)) {
         setNullBit(this.#cells.u8, 4 * row * this.layout.cellWords, cell);
-        nullCount++;
+        facts.nullCount++;
         continue;
       }
-      isFilled ||= hasContent(type, values.view, values.startOf(row), values.endOf(row));
-      if (lengths?.isNew(values, row)) lengths.add(this.#keyText(row));
+      const start = values.startOf(row);
+      const end = values.endOf(row);
+      facts.isFilled ||= hasContent(cell.column.type, values.view, start, end);
+      if (lengths?.isNew(values.view, start, end)) lengths.add(this.#keyText(row));
     }
-    if (isFilled) this.#filled.add(cell);
-    return nullCount;
   }
 
   #addRows(count: number): void {
@@ -151,7 +128,7 @@ export class RowEncoder {
       const keyEnd = starts[row + 1];
       const tailWords = hasTails ? this.#writeEnds(row) + 3 >> 2 : 0;
       const rowWords = headWords + keyEnd - keyStart + cellWords + tailWords;
-      if (4 * rowWords > ROW_BYTES_MAX) throw this.#longRowError(row);
+      if (4 * rowWords > ROW_BYTES_MAX) throw longRowError(this.#keyText(row));
       const { words, start, end } = shuffle.add(hashOf(keys.i32, keyStart, keyEnd, seed), rowWords);
       const cellsAt = start + headWords + keyEnd - keyStart;
       words.i32[start] = rowWords;
@@ -177,20 +154,13 @@ export class RowEncoder {
   #writeTail(row: number, to: WordBuffer, at: number): void {
     for (const { values } of this.#tailList) {
       const start = values.startOf(row);
-      const bytes = values.endOf(row) - start;
-      if (bytes > SHORT_COPY_BYTES_MAX) to.u8.set(values.bytesOf(row), at);
-      else copyExactly(values.view, start, bytes, to.view, at);
-      at += bytes;
+      const end = values.endOf(row);
+      copyBytes(values.view, start, end, to, at);
+      at += end - start;
     }
   }
 
   #keyText(row: number): string {
     return shown(this.layout.keyText(this.#keys.words, this.#keys.starts[row]));
-  }
-
-  #longRowError(row: number): Error {
-    return new Error(
-      `the row with the key ${this.#keyText(row)} is longer than ${ROW_BYTES_MAX} bytes`,
-    );
   }
 }

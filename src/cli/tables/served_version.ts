@@ -1,36 +1,63 @@
-// What a load learns about the served version, to compare the new one with it.
-import { servedVersion, type Version } from "../../tables/manifest.ts";
+// What a load or an update learns about the served version, to compare the new one with it.
+import { type Manifest, type Version, versionOf } from "../../tables/manifest.ts";
+import { relatedSeed } from "../../tables/page_format.ts";
 import type { Schema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { KeySample } from "./key_sample.ts";
-import type { TableClient } from "./table_client.ts";
+import type { LoadClaim } from "./load_claim.ts";
 import { openVersionFile } from "./version_file.ts";
 
 /** Its counts leave out erased rows. */
 export interface ServedVersion extends Version {
   readonly schema: Schema;
+  /** The seed of the claim's version, under which the sample is hashed. */
+  readonly nextSeed: string;
   readonly sample: KeySample;
 }
 
-/**
- * `seed` is the new version's. Returns null also if the served version cannot be read, so that a load
- * can replace a damaged one.
- */
+/** Returns null also if the served version cannot be read, so that a load can replace a damaged one. */
 export async function findServed(
-  client: TableClient,
-  name: string,
-  seed: string,
+  claim: LoadClaim,
+  manifest: Manifest,
 ): Promise<ServedVersion | null> {
-  const manifest = await client.manifest(name);
-  const version = servedVersion(manifest);
-  if (version === undefined) return null;
+  if (manifest.served === 0) return null;
+  const served = await readVersion(claim, versionOf(manifest, claim.name, manifest.served));
+  return served instanceof TableError ? null : served;
+}
+
+/** Returns the version that an update has claimed. */
+export async function readBase(claim: LoadClaim, manifest: Manifest): Promise<ServedVersion> {
+  const version = versionOf(manifest, claim.name, manifest.claim?.base ?? manifest.served);
+  const served = await readVersion(claim, version);
+  if (served instanceof TableError) {
+    throw damagedVersion(claim.name, version.number, served.message);
+  }
+  return served;
+}
+
+export function damagedVersion(name: string, number: number, reason: string): TableError {
+  return new TableError(
+    `version ${number} of the table '${name}' cannot be updated, because ${reason}: ` +
+      "roll it back, or load the whole table",
+  );
+}
+
+/** It starts again if a rewrite replaces the file. */
+async function readVersion(
+  claim: LoadClaim,
+  version: Version,
+): Promise<ServedVersion | TableError> {
+  const { client, name, id } = claim;
   try {
     const { pages, scheme } = await openVersionFile(client, name, version);
-    const { schema, rowCount } = pages.contents;
-    return { ...version, schema, rowCount, sample: await KeySample.read(pages, scheme, seed) };
+    const { schema, rowCount, seed } = pages.contents;
+    const nextSeed = claim.isUpdate ? relatedSeed(seed, id) : id;
+    const sample = await KeySample.read(pages, scheme, nextSeed);
+    return { ...version, schema, rowCount, nextSeed, sample };
   } catch (error) {
-    TableError.from(error);
-    const isReplaced = servedVersion(await client.manifest(name))?.id !== version.id;
-    return isReplaced ? findServed(client, name, seed) : null;
+    const failure = TableError.from(error);
+    const { versions } = await client.manifest(name);
+    const copy = versions.find((it) => it.number === version.number && it.id !== version.id);
+    return copy === undefined ? failure : readVersion(claim, copy);
   }
 }

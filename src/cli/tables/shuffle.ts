@@ -5,6 +5,7 @@ import { Spool } from "../transfer/spool.ts";
 const PARTITION_BITS = 9;
 /** The largest version has partitions of about 128 MiB. */
 export const PARTITIONS: number = 1 << PARTITION_BITS;
+export const PARTITION_HASHES: number = 2 ** 32 / PARTITIONS;
 const CHUNK_BYTES = 32_768;
 /** Further chunks go to a temporary file. */
 const KEPT_BYTES_MAX = 64 * 2 ** 20;

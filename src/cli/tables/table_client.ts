@@ -1,6 +1,5 @@
 // What the `mayfly table` commands ask a server about its tables.
-import { resultOf, runPaced, type WaitingWork } from "../../runtime/pacing.ts";
-import { CHUNK_BYTES } from "../../tables/file_builder.ts";
+import { runPaced, type WaitingWork } from "../../runtime/pacing.ts";
 import { fileNameOf } from "../../tables/file_format.ts";
 import type { ByteSource } from "../../tables/file_reading.ts";
 import {
@@ -15,6 +14,7 @@ import { type ClientOptions, endpointOf } from "../client/client_options.ts";
 import { ErrorReply, type RawReply } from "../client/connection.ts";
 import type { Words } from "../transfer/log_reader.ts";
 import { TableTarget } from "../rows/table_target.ts";
+import { RemoteFile } from "./remote_file.ts";
 
 export interface ServerOptions extends ClientOptions {
   readonly db?: number;
@@ -40,6 +40,7 @@ export interface VersionInfo {
   readonly state: VersionState;
   readonly resident: number;
   readonly rewrite_pending: number;
+  readonly is_update: number;
 }
 
 /** The reply of TABLE.INFO. */
@@ -55,6 +56,7 @@ export interface TableInfo {
   readonly load_phase: string | null;
   readonly load_idle_seconds: number | null;
   readonly disk_reads: number;
+  readonly last_whole_load: number | null;
 }
 
 export const NEEDS_FILES =
@@ -69,12 +71,12 @@ export class TableClient implements Disposable {
   }
 
   /** Sends a command that is safe to repeat to the primary of the table `name`. */
-  async ask(name: string, command: Words): Promise<RawReply> {
+  async ask(name: string, command: Words, into?: Uint8Array): Promise<RawReply> {
     const { target } = this;
     const key = new TextEncoder().encode(name);
     try {
       return await target.retrying(() =>
-        target.withLink(target.ownerOf(key), (link) => link.ask(command))
+        target.withLink(target.ownerOf(key), (link) => link.ask(command, into))
       );
     } catch (cause) {
       if (cause instanceof ErrorReply && cause.reason.startsWith("NOPERM") && name !== "") {
@@ -111,15 +113,9 @@ export class TableClient implements Disposable {
 
   /** Returns the file of a kept version. */
   fileOf(name: string, { id, bytes }: Version): ByteSource {
-    const ask = (offset: number, length: number): Promise<RawReply> =>
-      this.ask(name, ["TABLE.LOAD", "READ", name, id, `${offset}`, `${length}`]);
-    function* read(into: Uint8Array, offset: number): WaitingWork {
-      for (let at = 0; at < into.length; at += CHUNK_BYTES) {
-        const length = Math.min(CHUNK_BYTES, into.length - at);
-        into.set((yield* resultOf(ask(offset + at, length))) as Uint8Array, at);
-      }
-    }
-    return { fileName: fileNameOf(name, id), bytes, read };
+    const fetch = (into: Uint8Array, offset: number): Promise<RawReply> =>
+      this.ask(name, ["TABLE.LOAD", "READ", name, id, `${offset}`, `${into.length}`], into);
+    return new RemoteFile(fileNameOf(name, id), bytes, fetch);
   }
 
   [Symbol.dispose](): void {

@@ -18,7 +18,9 @@ import { liveColumnsOption, liveOption } from "./live_options.ts";
 import type { ServerOptions } from "./table_client.ts";
 import type { LoadOptions } from "./table_load.ts";
 import type * as Operations from "./table_operations.ts";
+import type { UpdateOptions } from "./table_update.ts";
 import type { VerifyOptions } from "./table_verify.ts";
+import type { StoreOptions } from "./version_storing.ts";
 
 const SOURCE_HELP = "a Parquet file or folder, s3://bucket/key or s3://bucket/prefix/";
 const parseVersion = integerParser(1, Number.MAX_SAFE_INTEGER);
@@ -43,6 +45,7 @@ export function tableCommand(output: ToolOutput): Command {
       await operations[operation](client, [names].flat(), output, options.version);
     };
   addLoad(add("load", "Load a Parquet file or folder as a new version, and serve it"), output);
+  addUpdate(add("update", "Change or delete some rows of a table, as a new version"), output);
   add("rollback", "Serve the previous version of tables, all at once")
     .argument("<names...>", "the tables", parseNextName).action(operate("rollBack"));
   add("switch", "Serve the staged version of tables, all at once")
@@ -87,7 +90,42 @@ function addLoad(command: Command, output: ToolOutput): void {
       "--max-age <time>",
       "the age at which status reports the table as stale, or 0; later loads keep it",
       timeParser("s", 0, TTL_SECONDS_MAX),
-    )
+    );
+  addStoreOptions(command)
+    .action(async (name: string, path: string, options: LoadOptions) => {
+      if ((options.live === undefined) !== (options.liveColumns === undefined)) {
+        throw new ToolFailure(EXIT_USAGE, "--live and --live-columns need each other");
+      }
+      const { loadTable } = await import("./table_load.ts");
+      await loadTable(name, path, options, output);
+    });
+}
+
+function addUpdate(command: Command, output: ToolOutput): void {
+  command
+    .argument("<name>", "the table", parseName)
+    .argument("[source]", `the rows to add or replace: ${SOURCE_HELP}`)
+    .option("--delete <source>", "a source whose key columns list the rows to remove", parseOnce)
+    .addOption(columnsOption())
+    .addOption(latestOption());
+  addStoreOptions(command)
+    .action(async (name: string, path: string | undefined, options: UpdateOptions) => {
+      if (path === undefined && options.delete === undefined) {
+        throw new ToolFailure(EXIT_USAGE, "an update needs a source of changes, --delete, or both");
+      }
+      if (path === undefined && (options.columns ?? options.latest) !== undefined) {
+        throw new ToolFailure(
+          EXIT_USAGE,
+          "--columns and --latest apply only to a source of changes",
+        );
+      }
+      const { updateTable } = await import("./table_update.ts");
+      await updateTable(name, path, options, output);
+    });
+}
+
+function addStoreOptions(command: Command): Command {
+  return command
     .option("--version <number>", "a higher number than the next, such as a date", parseVersion)
     .option(
       "--keep <count>",
@@ -98,16 +136,17 @@ function addLoad(command: Command, output: ToolOutput): void {
     .addOption(allowOption(TABLE_CHECKS))
     .addOption(forceOption())
     .addOption(rateOption())
-    .action(async (name: string, path: string, options: LoadOptions) => {
+    .hook("preAction", () => {
+      const options = command.opts<StoreOptions>();
       if (options.keep === 1 && !options.switch) {
         throw new ToolFailure(EXIT_USAGE, "--no-switch cannot be combined with --keep 1");
       }
-      if ((options.live === undefined) !== (options.liveColumns === undefined)) {
-        throw new ToolFailure(EXIT_USAGE, "--live and --live-columns need each other");
-      }
-      const { loadTable } = await import("./table_load.ts");
-      await loadTable(name, path, options, output);
     });
+}
+
+function parseOnce(text: string, earlier: string | undefined): string {
+  if (earlier === undefined) return text;
+  throw new InvalidArgumentError("It takes one source, which may be a folder.");
 }
 
 function parseName(text: string): string {

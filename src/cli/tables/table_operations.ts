@@ -109,8 +109,10 @@ function describeLoad(table: TableInfo): string {
 
 function describeTable(table: TableInfo): string[] {
   const { name, served, max_age_seconds: maxAge, loading, abandoned, versions } = table;
+  const whole = table.last_whole_load ?? null;
   const facts = [
     served === null ? "no version is served" : `version ${served} is served`,
+    ...whole === null || whole === served ? [] : [`the last whole load is version ${whole}`],
     ...maxAge === null ? [] : [`its --max-age is ${timeText(maxAge)}`],
     ...loading ? [describeLoad(table)] : [],
     ...abandoned ? ["the last load did not end"] : [],
@@ -130,7 +132,7 @@ function describeVersion(info: VersionInfo): string[] {
   const size = `${counted(rows, "row")}, ${formatMemorySize(bytes)}`;
   const facts = [
     info.state,
-    `loaded ${timeText(age)} ago, ${size}`,
+    `${info.is_update ? "updated" : "loaded"} ${timeText(age)} ago, ${size}`,
     info.resident === 0 ? "on disk" : "resident",
     ...info.rewrite_pending ? ["a rewrite without its erased rows is pending"] : [],
   ];

@@ -5,7 +5,7 @@ import { counted } from "../../config/counted.ts";
 import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
 import { type Directory } from "../../tables/page_directory.ts";
 import { PageScheme } from "../../tables/page_format.ts";
-import { type Cell, isVariable, NONE, type RowLayout } from "../../tables/row_layout.ts";
+import { type Cell, isNullCell, type RowLayout } from "../../tables/row_layout.ts";
 import type { Schema } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { typeText } from "../../tables/value_type.ts";
@@ -154,17 +154,20 @@ class PageComparison {
 
   #difference(expected: WordBuffer, stored: WordBuffer | undefined): string | null {
     if (stored === undefined) return "the table lacks the row";
+    // An update leaves the rows of a page in another order.
+    if (compareBytes(expected.u8, stored.u8) === 0) return null;
     const cell = this.layout.cells.find((it) =>
       this.#valueOf(expected, it) !== this.#valueOf(stored, it)
     );
     return cell ? `the column ${JSON.stringify(cell.column.name)} has another value` : null;
   }
 
-  #valueOf({ u8, i32 }: WordBuffer, { column, at, bytes, nullBit, startAt }: Cell): string | null {
-    if (nullBit !== NONE && (u8[nullBit >> 3] >> (nullBit & 7) & 1) === 1) return null;
-    if (!isVariable(column)) return latin1(u8.subarray(at, at + bytes));
-    const tail = u8.subarray(4 * this.layout.cellWords);
-    return latin1(tail.subarray(startAt === NONE ? 0 : i32[startAt / 4], i32[at / 4]));
+  #valueOf(row: WordBuffer, cell: Cell): string | null {
+    const { layout } = this;
+    if (isNullCell(row, 0, cell)) return null;
+    return latin1(
+      row.u8.subarray(layout.valueStartOf(row, 0, cell), layout.valueEndOf(row, 0, cell)),
+    );
   }
 
   /** Returns null for a damaged page. */

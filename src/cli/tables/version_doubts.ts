@@ -1,13 +1,13 @@
 // The differences from the served version that suggest a fault in the job that wrote a file.
 import { replyColumns, templateText } from "../../tables/live_columns.ts";
 import { isTimeKey, keyKindOf } from "../../tables/row_layout.ts";
-import { hasSameType, type Schema, type TableColumn } from "../../tables/schema.ts";
+import { hasSameType, type Schema, type TableColumn, typeTextOf } from "../../tables/schema.ts";
 import { typeText, type ValueType } from "../../tables/value_type.ts";
 import type { Check } from "../rows/allowed_checks.ts";
 import { shown } from "../rows/key_errors.ts";
 import { missingPartsOf } from "../sources/listed_parts.ts";
 import { holdsAll } from "../parquet/common_type.ts";
-import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
+import type { NewVersion } from "./new_version.ts";
 import type { ServedVersion } from "./served_version.ts";
 
 const LOST_ROWS_SHARE_MAX = 0.1;
@@ -24,18 +24,15 @@ export interface Doubt {
   readonly example?: string;
 }
 
-interface NewVersion {
-  readonly table: ParquetDataset;
-  readonly schema: Schema;
-  readonly rowCount: number;
-  readonly unevenColumns: ReadonlyMap<string, string>;
-}
-
 export function doubtsAbout(next: NewVersion, served: ServedVersion | null): Doubt[] {
-  const missing = missingPartsOf(next.table.tree, next.table.folder.lists);
-  const doubts: Doubt[] = missing === null ? [] : [{ check: "parts", text: missing }];
+  const doubts = next.sources.flatMap(({ tree, folder }): Doubt[] => {
+    const missing = missingPartsOf(tree, folder.lists);
+    return missing === null ? [] : [{ check: "parts", text: missing }];
+  });
   if (served === null) return doubts;
-  if (served.schema.hasSuccess && next.table.folder.hasSuccess === false) {
+  // A single file has no marker, and an update keeps that of the served version.
+  const isFolder = next.sources.some(({ folder }) => folder.hasSuccess !== null);
+  if (served.schema.hasSuccess && !next.schema.hasSuccess && isFolder) {
     doubts.push({ check: "success", text: "it lacks _SUCCESS, which the served folder had" });
   }
   if (served.rowCount - next.rowCount > LOST_ROWS_SHARE_MAX * served.rowCount) {
@@ -103,7 +100,7 @@ function* columnDoubts(next: NewVersion, served: ServedVersion): Generator<Doubt
       yield { check: "nulls", text };
     }
     if (!holdsAll(column.type, old.type) || (old.length ?? column.length) !== column.length) {
-      const text = `its column ${name} is ${textOf(column)} instead of ${textOf(old)}`;
+      const text = `its column ${name} is ${typeTextOf(column)} instead of ${typeTextOf(old)}`;
       const reason = next.unevenColumns.get(old.name);
       yield { check: "types", text, ...reason && { example: ` (${reason})` } };
     }
@@ -131,7 +128,7 @@ function* liveDoubts(next: Schema, served: Schema): Generator<Doubt> {
     const name = JSON.stringify(old.name);
     if (column === undefined) yield { check: "live", text: `its --live-columns lack ${name}` };
     else if (!hasSameType(column, old)) {
-      const text = `its live column ${name} is ${textOf(column)} instead of ${textOf(old)}`;
+      const text = `its live column ${name} is ${typeTextOf(column)} instead of ${typeTextOf(old)}`;
       yield { check: "live", text };
     }
   }
@@ -139,8 +136,4 @@ function* liveDoubts(next: Schema, served: Schema): Generator<Doubt> {
 
 function percent(share: number): string {
   return `${Math.round(100 * share)} %`;
-}
-
-export function textOf({ type, length }: TableColumn): string {
-  return typeText(type, length);
 }

@@ -10,6 +10,7 @@ import { erasedKey } from "../../tables/table_keys.ts";
 import { completed, type TableClient } from "./table_client.ts";
 
 export interface VersionFile {
+  readonly version: Version;
   readonly directory: Directory;
   readonly scheme: PageScheme;
   readonly pages: SurvivingPages;
@@ -20,6 +21,7 @@ export async function openVersionFile(
   client: TableClient,
   name: string,
   version: Version,
+  firstPage: number = 0,
 ): Promise<VersionFile> {
   const log = version.erasedCount ? await client.ask(name, ["GET", erasedKey(name)]) : null;
   const erased = new ErasedKeys()
@@ -28,8 +30,9 @@ export async function openVersionFile(
   const footer = await completed(readDescription(file));
   const index = await completed(readIndex(file, footer));
   return {
+    version,
     directory: { ...footer, firstSlices: index.firstSlices },
     scheme: new PageScheme(footer.seed, footer.pageCount, footer.binBits),
-    pages: new SurvivingPages(file, footer, index, erased),
+    pages: new SurvivingPages(file, footer, index, erased, firstPage),
   };
 }

@@ -108,12 +108,16 @@ export class RetryingConnection extends Connection {
   }
 
   /** Like `queryBytes()`, for a batch with one command per entry. */
-  queryBatch(batch: CommandBatch, database: number): Promise<RawReply | ErrorReply> {
+  queryBatch(
+    batch: CommandBatch,
+    database: number,
+    into?: Uint8Array,
+  ): Promise<RawReply | ErrorReply> {
     return this.withRetries(async () => {
       await this.select(database);
       await this.write(batch.from(0));
       const errors: string[] = [],
-        replies = await this.readRaw(batch.count, (text) => errors.push(text));
+        replies = await this.readRaw(batch.count, (text) => errors.push(text), into);
       if (errors.length === 0) return replies.at(-1)!;
       this.#checkServerState(errors[0]);
       return new ErrorReply(this.name, "a read", errors[0]);

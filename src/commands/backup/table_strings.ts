@@ -10,6 +10,7 @@ import { fileNameOf } from "../../tables/file_format.ts";
 import { readDescription, readIndex } from "../../tables/file_reading.ts";
 import {
   hasFiles,
+  identityOf,
   type Manifest,
   manifestBytes,
   manifestIn,
@@ -148,14 +149,13 @@ export class TableStrings {
       encoder.encode(schemaKey(name, id)),
       encoder.encode(JSON.stringify(schema)),
     );
-    const { number, state, loadedAtMs, pageCount } = version;
     if (damagedCount > 0) {
       this.#warn(
         table,
-        `the backup has ${counted(damagedCount, "damaged page")} of version ${number}`,
+        `the backup has ${counted(damagedCount, "damaged page")} of version ${version.number}`,
       );
     }
-    return { number, id, state, loadedAtMs, rowCount, pageCount, bytes };
+    return { ...identityOf(version), id, rowCount, bytes };
   }
 
   #warn({ name, database }: FileTable, text: string): void {

@@ -1,19 +1,21 @@
 // The steps of TABLE.LOAD that create, write and read the files of versions.
+import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { counted } from "../../config/counted.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { FILE_BYTES_MAX, fileNameOf } from "../../tables/file_format.ts";
 import {
   fileIdOf,
   hasFiles,
-  KEEP_MAX,
+  identityOf,
   type Manifest,
   MANIFEST_BYTES_MAX,
   parseManifest,
   totalBytesOf,
   type Version,
+  VERSIONS_MAX,
 } from "../../tables/manifest.ts";
 import { LOST_FILE, TableError } from "../../tables/table_error.ts";
-import { olderThanRollback, without } from "../../tables/version_states.ts";
+import { expendable, olderThanRollback, without } from "../../tables/version_states.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
@@ -35,6 +37,8 @@ import { areSettled } from "./table_settling.ts";
 import { checkedFooter } from "./version_check.ts";
 
 const READ_BYTES_MAX = 2 ** 20;
+/** A new buffer for each read would cause full garbage collections. Those free the unused ones. */
+const spareBuffers: WeakRef<ArrayBuffer>[] = [];
 
 /** A version that a load has written. */
 export type NewVersion = Pick<Version, "id" | "pageCount" | "bytes" | "rowCount">;
@@ -73,13 +77,13 @@ function* createFiles(
   const droppableBytes = totalBytesOf(olderThanRollback(manifest));
   const spareBytes = yield* resultOf(askManager(services, "create", orders, droppableBytes));
   // The served version will be the rollback, and the next load may drop all others.
-  const freeableBytes = totalBytesOf(manifest.versions.filter(({ state }) => state !== "served"));
+  const freeableBytes = totalBytesOf(expendable(manifest));
   return spareBytes < 0 ? null : spareBytes + freeableBytes >= Math.max(...lengths);
 }
 
 function lengthsOf(c: CommandContext): number[] {
   const count = c.argCount - REST_AT;
-  if (count > KEEP_MAX + 1) throw new TableError(`a table has at most ${KEEP_MAX + 1} versions`);
+  if (count > VERSIONS_MAX) throw new TableError(`a table has at most ${VERSIONS_MAX} versions`);
   const lengths = Array.from({ length: count }, (_, i) => countAt(c, REST_AT + i, 1));
   if (lengths.every((bytes) => bytes <= FILE_BYTES_MAX)) return lengths;
   throw new TableError("the version is too large: a version has less than 256 GiB");
@@ -105,7 +109,16 @@ function* writeRange(
     yield* resultOf(askManager(services, "discard", fileName));
     throw isLost ? new TableError(TableError.from(error).message, LOST_FILE) : error;
   }
-  return (reply) => reply.ok();
+  return (reply) => reply.integer(otherCommandCount(services));
+}
+
+/** Returns the number of commands that the server has run, except the steps of loads. */
+function otherCommandCount({ commandNames, metrics }: Services): number {
+  let count = metrics.counter("commands");
+  for (const [number, name] of commandNames.entries()) {
+    if (name.startsWith("table.load|")) count -= metrics.commands.totals(number)?.calls ?? 0;
+  }
+  return count;
 }
 
 function* readRange(
@@ -115,9 +128,13 @@ function* readRange(
   length: number,
 ): WaitingWork<Finish> {
   using file = tableFolder.open(fileName);
-  const bytes = new Uint8Array(length);
+  const buffer = spareBuffers.pop()?.deref() ?? new ArrayBuffer(READ_BYTES_MAX);
+  const bytes = new Uint8Array(buffer, 0, length);
   yield* file.read(bytes, offset);
-  return (reply) => writeValue(reply, bytes);
+  return (reply) => {
+    reply.bulkPieces(new FlatBytes(bytes), 0, length);
+    spareBuffers.push(new WeakRef(buffer));
+  };
 }
 
 /** Returns a step that takes no lock. `start` returns null if the command waits. */
@@ -163,10 +180,15 @@ export const FILE_STEPS = {
     },
   },
 
-  /** TABLE.LOAD WRITE name id file offset bytes */
+  /**
+   * TABLE.LOAD WRITE name id file offset bytes
+   *
+   * Its reply is a count that changes while the server has other work.
+   */
   write: withoutLock((c, step) => {
     claimedManifest(step);
-    const fileName = fileNameOf(step.name, fileIdOf(step.id, countAt(c, REST_AT, 0, KEEP_MAX)));
+    const index = countAt(c, REST_AT, 0, VERSIONS_MAX - 1);
+    const fileName = fileNameOf(step.name, fileIdOf(step.id, index));
     const offset = countAt(c, REST_AT + 1, 0, FILE_BYTES_MAX);
     const written = c.services.tableFolder.write(fileName, offset, c.argBytes(REST_AT + 2));
     return writeRange(c.services, fileName, written);
@@ -200,9 +222,10 @@ export const FILE_STEPS = {
       const { name } = step;
       const before = claimedManifest(step);
       const restored = restoredManifest(c, step);
-      const versions = restored.versions.map((
-        { number, id, state, loadedAtMs, rowCount, pageCount, bytes },
-      ) => ({ number, id, state, loadedAtMs, rowCount, pageCount, bytes }));
+      const versions = restored.versions.map((version) => {
+        const { id, rowCount, bytes } = version;
+        return { ...identityOf(version), id, rowCount, bytes };
+      });
       const lastNumber = Math.max(before.lastNumber, restored.lastNumber);
       if (!writeManifest(c, name, { ...restored, lastNumber, versions, claim: null })) return;
       removeErasedIds(c, name);

@@ -42,10 +42,32 @@ export function claimedManifest({ tables, name, id }: Step): Manifest {
   if (manifest?.claim?.id !== id || !hasFiles(manifest)) {
     throw new TableError(`the table '${name}' was dropped, or another load has taken it over`);
   }
+  const { base = manifest.served } = manifest.claim;
+  if (base !== manifest.served) {
+    throw new TableError(
+      `the table '${name}' was switched from version ${base} to ${manifest.served} during the ` +
+        "update: run it again if its rows still apply",
+    );
+  }
   // The collector deletes the files of a lapsed claim.
   const hasWritten = manifest.claim.phase === "writing" || manifest.claim.phase === "committing";
   if (!hasWritten || isLoading(manifest, toWallMs(tables.nowMs))) return manifest;
   throw new TableError(`the load was silent for ${CLAIM_MS / 1000} s, so its file was discarded`);
+}
+
+/** Returns the number of the version that an update would change. Throws if the table can have no update. */
+export function updatedNumber({ served, versions }: Manifest, name: string): number {
+  const staged = versions.find(({ state }) => state === "staged");
+  if (staged !== undefined) {
+    throw new TableError(
+      `version ${staged.number} of the table '${name}' is staged, and would lack the update: ` +
+        "switch to it, or drop it",
+    );
+  }
+  if (served === 0) {
+    throw new TableError(`the table '${name}' has no version to update: load it first`);
+  }
+  return served;
 }
 
 /** Takes or extends the claim. Returns false as the methods of `c` do. */
@@ -56,5 +78,6 @@ export function writeClaim(
   progress: Omit<Claim, "id" | "expiresAtMs">,
 ): boolean {
   const expiresAtMs = Math.ceil(toWallMs(c.nowMs)) + CLAIM_MS;
-  return writeManifest(c, name, { ...manifest, claim: { ...progress, id, expiresAtMs } });
+  const held = manifest.claim?.id === id && manifest.claim;
+  return writeManifest(c, name, { ...manifest, claim: { ...held, ...progress, id, expiresAtMs } });
 }

@@ -8,6 +8,7 @@ import { isLoading, type Manifest, type Version } from "../../tables/manifest.ts
 import type { Schema, TableColumn } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { typeText } from "../../tables/value_type.ts";
+import { lastWholeLoad } from "../../tables/version_states.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { type ReplyMap, writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
@@ -54,7 +55,8 @@ function* describeTable(call: ReadCall, manifest: Manifest): WaitingWork<Finish>
   }
   const kept = tables.requireManifest(name).versions;
   if (!manifest.versions.every(({ id }) => kept.some((it) => it.id === id))) throw OUTDATED;
-  const load = isLoading(manifest, wallMs) ? manifest.claim : null;
+  const { claim } = manifest;
+  const load = isLoading(manifest, wallMs) ? claim : null;
   return (reply) =>
     writeValue(reply, {
       name,
@@ -62,12 +64,13 @@ function* describeTable(call: ReadCall, manifest: Manifest): WaitingWork<Finish>
       max_age_seconds: manifest.maxAgeS || null,
       loading: Number(load !== null),
       load_percent: load?.percent ?? null,
-      abandoned: Number(load === null && manifest.claim !== null),
+      abandoned: Number(load === null && claim !== null),
       versions,
       keep: keptCount(call, manifest),
-      load_phase: load?.phase ?? null,
-      load_idle_seconds: load?.progressAtMs ? secondsBetween(load.progressAtMs, wallMs) : null,
+      load_phase: claim?.phase ?? null,
+      load_idle_seconds: claim?.progressAtMs ? secondsBetween(claim.progressAtMs, wallMs) : null,
       disk_reads: diskReadsOf(services, name),
+      last_whole_load: lastWholeLoad(manifest)?.number ?? null,
     });
 }
 
@@ -99,6 +102,7 @@ function describeVersion(version: Version, findings: Findings, wallMs: number): 
     state,
     resident: Number(isResident),
     rewrite_pending: Number(isRewritePending(version)),
+    is_update: Number(version.origin !== undefined),
   };
 }
 

@@ -1,8 +1,8 @@
 // suite: long
-// The memory of `mayfly table load`.
+// The memory of `mayfly table load` and `update`.
 import assert from "node:assert/strict";
 import { ids, writeParquet } from "../../support/data/parquet_files.ts";
-import { BY_ID, untilWriting } from "../../support/data/versioned_tables.ts";
+import { BY_ID, table, untilWriting } from "../../support/data/versioned_tables.ts";
 import { needsLinux } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { statusMib } from "../../support/servers/process_memory.ts";
@@ -37,3 +37,26 @@ Deno.test(
     assert.ok(last < 1.5 * first, `${last} MiB instead of ${first}`);
   },
 );
+
+Deno.test("an update's memory does not grow with the table", needsLinux("/proc"), async () => {
+  using folder = new DataDirectory();
+  await using server = await startServer();
+  const one = writeParquet(folder, "one", { id: [0n], text: ["new"] });
+  const peakOf = async (name: string, rowCount: number): Promise<number> => {
+    const rows = { id: ids(0, rowCount), text: Array(rowCount).fill("x".repeat(2000)) };
+    await table(0, server, "load", name, writeParquet(folder, name, rows), ...BY_ID);
+    const args = ["table", "update", name, one, "--rate", "10", "-p", `${server.port}`];
+    const loader = new MayflyProcess(args, {});
+    try {
+      await untilWriting(server, name);
+      return statusMib(loader, "VmHWM");
+    } finally {
+      loader.signal("SIGKILL");
+      await loader.exit;
+    }
+  };
+  const small = await peakOf("small", 40_000);
+  const large = await peakOf("large", 200_000);
+  // The large table has 305 MiB more.
+  assert.ok(large < small + 100, `${large} MiB instead of ${small}`);
+});

@@ -8,7 +8,7 @@ import { BY_ID, table } from "../../support/data/versioned_tables.ts";
 import { needsAll, needsFound, needsUnix, pythonWith } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask } from "../../support/servers/node_group.ts";
-import { mayflyCommand } from "../../support/servers/serve_task.ts";
+import { mayflyCommand, ROOT } from "../../support/servers/serve_task.ts";
 import { startServer } from "../../support/servers/server.ts";
 
 const NO_SERVER = { port: 1 };
@@ -109,6 +109,37 @@ for (const [name, [python, setup, id, value]] of Object.entries(RECIPES)) {
     },
   );
 }
+
+Deno.test(
+  "the example turns a Delta table's change feed into an update",
+  needsFound(LAKE_PYTHON !== null, "python3 module deltalake"),
+  async () => {
+    using folder = new DataDirectory();
+    await using server = await startServer();
+    const python = async (...args: string[]): Promise<void> => {
+      const { success, stderr } = await run(folder.path, {}, LAKE_PYTHON!, ...args);
+      assert.ok(success, stderr);
+    };
+    await python(
+      "-c",
+      `${USERS}; import pyarrow.parquet as pq; from deltalake import DeltaTable, write_deltalake
+pq.write_table(users, "night.parquet")
+write_deltalake("delta", users, configuration={"delta.enableChangeDataFeed": "true"})
+DeltaTable("delta").update(new_values={"zip": "changed"})
+DeltaTable("delta").delete("user_id = 8")
+write_deltalake("delta", pa.table({"user_id": [7, 9], "zip": ["last", None]}), mode="overwrite")`,
+    );
+    const [night, changes, gone] = ["night", "changes", "gone"]
+      .map((name) => `${folder.path}/${name}.parquet`);
+    await table(0, server, "load", "users", night, "--key", "user_id");
+    for (const servedVersion of ["0", "3"]) {
+      await python(`${ROOT}examples/delta_changes.py`, "delta", "user_id", servedVersion);
+      await table(0, server, "update", "users", changes, "--delete", gone);
+      const rows = await ask(server, "TABLE.GET", "users", "IDS", "7", "8", "9");
+      assert.deepEqual(rows, [["zip", "last"], null, ["zip", null]]);
+    }
+  },
+);
 
 Deno.test(
   "a refusal names a file's format, whatever its name, and a recipe that converts it",

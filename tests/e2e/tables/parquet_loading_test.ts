@@ -15,6 +15,11 @@ Deno.test("the bundle has hyparquet only in the modules that read a Parquet file
   const loaders = importersOf(decoders[0]);
   const withoutHash = (name: string): string => name.replace(/-\w+\.js$/, "");
   const named = loaders.filter((name) => !name.startsWith("chunk-"));
-  assert.deepEqual(named.map(withoutHash).sort(), ["hash_import", "table_load", "table_verify"]);
-  assert.deepEqual(named.flatMap(importersOf).map(withoutHash), ["tools", "tools", "tools"]);
+  assert.deepEqual(named.map(withoutHash).sort(), [
+    "hash_import",
+    "table_load",
+    "table_update",
+    "table_verify",
+  ]);
+  assert.deepEqual(named.flatMap(importersOf).map(withoutHash), Array(4).fill("tools"));
 });

@@ -47,3 +47,9 @@ Deno.test(
   NEEDS,
   () => runScript("./writer_meanings.py"),
 );
+
+Deno.test(
+  "an update converts values only exactly, and gives the table that a whole load would",
+  NEEDS,
+  () => runScript("./updated_values.py"),
+);

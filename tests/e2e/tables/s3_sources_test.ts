@@ -118,6 +118,14 @@ Deno.test("mayfly loads from S3", needsAll(needs("weed"), needs("openssl")), asy
   const object = `${S3}/a b+%20ü?.parquet`;
   await putNight("a b+%20ü?.parquet", 1);
 
+  await step("an update takes its changes and its deletions from objects", async () => {
+    await s3.put("gone", Deno.readFileSync(writeParquet(folder, "gone", { id: [100n] })));
+    await run(0, ["table", "load", "updated", nightFile(folder, 0, 101), ...BY_ID]);
+    const summary = await run(0, ["table", "update", "updated", object, "--delete", `${S3}/gone`]);
+    assert.match(summary, /100 changed, 0 unchanged, 1 deleted/);
+    await ask(server, "TABLE.DROP", "updated");
+  });
+
   await step("an object is loaded, verified and imported, without a listing", async () => {
     const env = s3Environment(relay.endpoint, READER_KEYS);
     await load(0, object, { env });

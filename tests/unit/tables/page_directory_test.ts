@@ -31,7 +31,7 @@ function planOf(hashes: Int32Array, rowWords: number): Directory {
   const rows = new Partition(shuffle, LAYOUT);
   const planner = new PagePlanner(shuffle);
   for (let partition = 0; partition < PARTITIONS; partition++) {
-    rows.checkKeys(partition);
+    rows.index(partition, null);
     planner.add(rows);
   }
   return planner.finish();

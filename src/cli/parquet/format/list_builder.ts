@@ -28,6 +28,10 @@ export class ListBuilder {
     return this.#nulls.length > 0;
   }
 
+  get endsWithNull(): boolean {
+    return this.#nulls.at(-1) === this.count - 1;
+  }
+
   /** Appends the values `[start, end)`, whose cells start with their stored bytes. */
   add({ cells, indexes }: Page, start: number, end: number): void {
     const { width, valueWidth } = this;

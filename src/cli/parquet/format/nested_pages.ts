@@ -62,6 +62,11 @@ function wrongLevels(): Error {
   return new Error("its levels do not describe its lists and structs");
 }
 
+/** An update's file may allow nulls where the served type does not. */
+function forbiddenNull(): Error {
+  return new Error("it has a null in a place where the table's type allows none");
+}
+
 class LeafReader implements ValueReader {
   readonly leaves: readonly LeafReader[] = [this];
   #page: LevelPage = {
@@ -170,6 +175,7 @@ class ListReader extends ContainerReader {
         repetition = next;
       } while (this.leaves[0].repetition === next);
     }
+    if (this.type.element!.isRequired && builder.hasNulls) throw forbiddenNull();
     if (size !== undefined && builder.count !== size) {
       throw new Error(`a list does not have the ${size} elements of its type`);
     }
@@ -179,7 +185,11 @@ class ListReader extends ContainerReader {
 class StructReader extends ContainerReader {
   readonly leaves: readonly LeafReader[];
   /** The reader is null for a field that only other files have. */
-  readonly #fields: readonly { readonly reader: ValueReader | null; readonly width: number }[];
+  readonly #fields: readonly {
+    readonly reader: ValueReader | null;
+    readonly width: number;
+    readonly isRequired: boolean;
+  }[];
 
   constructor(shape: Shape, { fields }: ValueType, source: Source) {
     super(shape, VARIABLE, source);
@@ -187,16 +197,18 @@ class StructReader extends ContainerReader {
     this.#fields = fields!.map(({ name, type }) => ({
       reader: parts.has(name) ? readerOf(parts.get(name)!, type, source) : null,
       width: widthOf(type),
+      isRequired: type.isRequired === true,
     }));
     this.leaves = this.#fields.flatMap(({ reader }) => reader?.leaves ?? []);
   }
 
   protected readParts(repetition: number): void {
     const { builder } = this;
-    for (const { reader, width } of this.#fields) {
+    for (const { reader, width, isRequired } of this.#fields) {
       builder.valueWidth = width;
       if (reader === null) builder.addNulls(1);
       else reader.addTo(builder, repetition, this.shape.definition);
+      if (isRequired && builder.endsWithNull) throw forbiddenNull();
     }
   }
 }

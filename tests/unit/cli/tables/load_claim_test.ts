@@ -8,14 +8,18 @@ import { SimulatedTimers } from "../../../support/simulated_timers.ts";
 const TURNS_PER_MS = 4;
 
 /** Returns when each write starts, if the writes take these times. */
-async function startsOf(sparesReaders: boolean, durationsMs: readonly number[]): Promise<number[]> {
+async function startsOf(
+  sparesReaders: boolean,
+  durationsMs: readonly number[],
+  isBusy = true,
+): Promise<number[]> {
   using timers = new SimulatedTimers();
   const starts: number[] = [];
   const client: ClaimClient = {
-    async ask(): Promise<null> {
+    async ask(): Promise<number> {
       starts.push(timers.nowMs);
       await sleep(durationsMs[starts.length - 1]);
-      return null;
+      return isBusy ? starts.length : 0;
     },
   };
   const claim = new LoadClaim(client, "users", "id", false);
@@ -41,4 +45,8 @@ async function startsOf(sparesReaders: boolean, durationsMs: readonly number[]):
 Deno.test("a load that spares readers sends one write at a time, and rests after a delay", async () => {
   assert.deepEqual(await startsOf(false, [2, 12, 2, 2]), [0, 0, 2, 12]);
   assert.deepEqual(await startsOf(true, [2, 12, 2, 2]), [0, 2, 34, 36]);
+});
+
+Deno.test("a load does not rest while the server has no other clients", async () => {
+  assert.deepEqual(await startsOf(true, [2, 12, 2, 2], false), [0, 2, 14, 16]);
 });

@@ -45,7 +45,9 @@ Deno.test("convertedCells() gives an integer type exactly the values that it hol
       fc.bigInt(-2n, 2n).map((offset) => (isNegative ? -1n : 1n) * 2n ** BigInt(bits) + offset)
     );
   const fitted = (value: bigint, type: ValueType): bigint =>
-    (isUnsigned(type) ? BigInt.asUintN : BigInt.asIntN)(8 * widthOf(type), value);
+    type.precision !== undefined
+      ? value % 10n ** BigInt(type.precision)
+      : (isUnsigned(type) ? BigInt.asUintN : BigInt.asIntN)(8 * widthOf(type), value);
   fc.assert(
     fc.property(values, types, types, (any, from, to) => {
       const value = fitted(any, from);

@@ -1,0 +1,36 @@
+"""Writes the changes of a Delta table as the two sources of `mayfly table update`.
+
+    python delta_changes.py users_delta user_id 41 &&
+      mayfly table update users changes.parquet --delete gone.parquet
+
+The arguments are the Delta table, its key's columns, and the Delta version that mayfly serves. It prints
+the Delta version that the files lead to, which the next run starts from once the update has succeeded.
+The table needs `delta.enableChangeDataFeed`, and this script needs `pip install deltalake pyarrow`.
+"""
+
+import sys
+
+import deltalake
+import pyarrow as pa
+import pyarrow.compute as pc
+import pyarrow.parquet as pq
+
+path, key, served_version = sys.argv[1], sys.argv[2].split(","), int(sys.argv[3])
+table = deltalake.DeltaTable(path)
+schema = pa.schema(table.schema().to_arrow())
+changes = gone = schema.empty_table()
+
+if table.version() > served_version:
+    feed = pa.table(table.load_cdf(starting_version=served_version + 1, ending_version=table.version()).read_all())
+    feed_schema = pa.schema([*schema, ("_change_type", pa.string()), ("_commit_version", pa.int64())])
+    feed = feed.select(feed_schema.names).cast(feed_schema).filter(pc.field("_change_type") != "update_preimage")
+    # Only a key's last change counts. Within a commit, "delete" sorts before the row that replaces it.
+    feed = feed.sort_by([("_commit_version", "ascending"), ("_change_type", "ascending")])
+    last = feed.append_column("_row", pa.arange(0, len(feed))).group_by(key).aggregate([("_row", "max")])
+    feed = feed.take(last["_row_max"])
+    is_gone = pc.field("_change_type") == "delete"
+    changes, gone = feed.filter(~is_gone), feed.filter(is_gone)
+
+pq.write_table(changes.select(schema.names), "changes.parquet", write_page_checksum=True)
+pq.write_table(gone.select(key), "gone.parquet", write_page_checksum=True)
+print(table.version())
