@@ -104,6 +104,5 @@ Deno.test("the Keys page shows an entry only while the user may read it", chromi
   await page.keyboard.press("Enter");
   assert.match(await shownText(page, key), /Answer:\nwörd/);
   await admin.command("ACL", "SETUSER", "ann", "resetkeys", "%W~proxy:*");
-  await page.getByRole("button", { name: "Reload" }).click();
   await untilText(page.locator("#key-message"), /^NOPERM/);
 });

@@ -157,14 +157,15 @@ async function checkTracing(image: ContainerImage): Promise<void> {
   await until("a span arrives", () => paths.includes("/v1/traces"));
 }
 
-/** Runs the first node of each group, with free ports and one NATS server. */
+/** Runs the first node of each group, with its variables' defaults, free ports and one NATS server. */
 async function checkComposeCluster(image: ContainerImage): Promise<void> {
   const { services } = parse(read("deploy/cluster.yaml"), { merge: true });
   await using stack = new AsyncDisposableStack();
   const nats = stack.use(await NatsServers.start());
   const ports = new Map<string, number>();
   const local = (value: string | number): string =>
-    `${value}`.replace(/\b7[01]0\d\b/, (port) => `${ports.getOrInsertComputed(port, freePort)}`);
+    `${value}`.replace(/\$\{\w+:-(.*?)\}/, "$1")
+      .replace(/\b7[01]0\d\b/, (port) => `${ports.getOrInsertComputed(port, freePort)}`);
   const nodes: Manifest[] = ["node-1", "node-3", "node-5"].map((name) => services[name]);
   for (const { environment, healthcheck } of nodes) {
     const entries = Object.entries<string>(environment).map((

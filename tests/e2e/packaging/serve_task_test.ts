@@ -19,6 +19,8 @@ const RUNTIME_CHECKS = [
 /** Adds what a build needs besides `src/main.ts`. */
 function addOtherModules(root: string): void {
   Deno.mkdirSync(`${root}src/threads`);
+  Deno.mkdirSync(`${root}src/cli/sources`, { recursive: true });
+  Deno.writeTextFileSync(`${root}src/cli/sources/aws_exports.ts`, "export const sdk = 1;");
   Deno.writeTextFileSync(`${root}src/lazy.cjs`, 'exports.os = require("node:os");');
   Deno.writeTextFileSync(`${root}src/runtime/node/preload.ts`, "self.b = () => {};");
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { evictedIn } from "../../../src/cli/transfer/server_checks.ts";
 import { ImportFollower } from "../../support/servers/import_follower.ts";
-import { ask } from "../../support/servers/node_group.ts";
+import { ask, untilReply } from "../../support/servers/node_group.ts";
 import { startRedisCluster } from "../../support/servers/redis_cluster.ts";
 import { needsReference, startReference } from "../../support/servers/redis_server.ts";
 import { sharedServer } from "../../support/servers/shared_server.ts";
@@ -77,6 +77,8 @@ Deno.test("evictions in the source fail only an import", needsReference(), async
     await exits(0, target, "import", file);
     await check(0, source, "export", file, "--skip", "evicted");
     await fill(source, 0, SMALL_FILL);
+    // Redis notices only at its next tick that the save for the last copy has ended.
+    await untilReply(source, /rdb_bgsave_in_progress:0/, "INFO", "persistence");
     assert.deepEqual((await runHere("export", file, "--port", `${source.port}`)).warnings, []);
   }
 });

@@ -5,16 +5,18 @@ import { Cluster, Command } from "ioredis";
 import { LineClient } from "../../support/clients/cluster_clients.ts";
 import { buildJava } from "../../support/clients/java_programs.ts";
 import { BY_ID, nightFile, table } from "../../support/data/versioned_tables.ts";
-import { needs, needsAll, needsPythonModule, pythonWith } from "../../support/needs.ts";
+import { needs, needsAll, needsFound, pythonWith } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import { startThreeGroups } from "../../support/servers/table_cluster.ts";
 
+/** Feast's environment has redis-py 7, whose cluster client retries without its backoff. */
+const PYTHON = pythonWith("redis", "pyarrow", "polars");
 const PROGRAMS = needsAll(
   needs("javac"),
   needs("mvn"),
   needs("nats-server"),
-  needsPythonModule("pyarrow"),
+  needsFound(PYTHON !== null, "python3 module polars"),
 );
 const READS = 3000;
 const CALL = ["users", "COLUMNS", 1, "night", "FP32", "IDS", 1, 2, 3];
@@ -45,7 +47,7 @@ Deno.test("cluster clients route by the name, and outlast a failover", PROGRAMS,
   const { primaries, replicas } = await startThreeGroups(cluster);
   const { port } = primaries[2];
   await table(0, primaries[0], "load", "users", nightFile(folder, 1, 5000), ...BY_ID);
-  await using python = new LineClient(pythonWith("redis", "pyarrow")!, "-c", PYTHON_READS, port);
+  await using python = new LineClient(PYTHON!, "-c", PYTHON_READS, port);
   await using jedis = new LineClient(java, ...javaArgs, port);
   const ioredis = new Cluster([{ host: "127.0.0.1", port }], {
     enableReadyCheck: false,

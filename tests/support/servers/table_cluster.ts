@@ -52,7 +52,7 @@ export function tableFolderOf(cluster: NodeGroup, node: RunningServer): { path: 
   return { path: `${cluster.dataDirs.get(node)}/tables` };
 }
 
-/** Returns a version's ID for each copy in a group's stream, whether it is complete or not. */
+/** Returns a version's ID for each copy in a group's stream. An unfinished copy's has a suffix. */
 export async function storedIds(
   cluster: NodeGroup,
   group: number,
@@ -60,7 +60,10 @@ export async function storedIds(
 ): Promise<string[]> {
   await using streams = await openStreams(cluster.nats.urls[0], name, group);
   const { chunks, subject } = streams.tablePlaceOf(group);
-  return Object.keys(await chunks.count(`${subject}.>`)).map((it) => it.split(".").at(-3)!).sort();
+  return Object.entries(await chunks.count(`${subject}.>`)).map(([copy, count]) => {
+    const [id, , fullCount] = copy.split(".").slice(-3);
+    return count === Number(fullCount) ? id : `${id} (unfinished)`;
+  }).sort();
 }
 
 async function namedFilesOf(owner: RunningServer): Promise<string[]> {
