@@ -16,6 +16,8 @@ const MSET_ROWS = 1000;
 const TOOL_MS_MAX = 1_200_000;
 
 interface Shape {
+  /** Its rows, as a share of `--rows`. */
+  readonly share: number;
   /** The length of a row in Redis. */
   readonly packedBytes: number;
   columnsOf(ids: readonly number[]): Columns;
@@ -23,10 +25,12 @@ interface Shape {
 
 const SHAPES: Readonly<Record<string, Shape>> = {
   "50 float32": {
+    share: 1,
     packedBytes: 200,
     columnsOf: (ids) => ({ id: ids.map(BigInt), ...floats(50, ids.length) }),
   },
   "mixed, string keys": {
+    share: 0.2,
     packedBytes: 70,
     columnsOf: (ids) => ({
       id: ids.map((id) => `user-${id}`),
@@ -58,15 +62,16 @@ function writeRows(folder: DataDirectory, shape: Shape, rowCount: number, step: 
   return `${folder.path}/${step}`;
 }
 
-export async function measureUpdates(rowCount: number): Promise<void> {
+export async function measureUpdates(rowCountMax: number): Promise<void> {
   useBundle();
-  console.log(`\n| seconds for ${rowCount} rows | whole load | one row | 1 % | half |`);
+  console.log("\n| seconds | whole load | one row | 1 % | half |");
   console.log("|---|---|---|---|---|");
-  const steps = [1, rowCount, 100, 2];
   const show = (what: string, seconds: readonly number[]): void =>
     console.log(`| ${what} | ${seconds.map((it) => it.toPrecision(3)).join(" | ")} |`);
   for (const [name, shape] of Object.entries(SHAPES)) {
-    show(name, await timeTools(shape, rowCount, steps));
+    const rowCount = Math.ceil(rowCountMax * shape.share);
+    const steps = [1, rowCount, 100, 2];
+    show(`${rowCount} × ${name}`, await timeTools(shape, rowCount, steps));
     if (needsReference().ignore) continue;
     show("Redis", await timeRedis(shape, steps.map((step) => Math.ceil(rowCount / step))));
   }

@@ -60,10 +60,14 @@ export function expendable(manifest: Manifest): Version[] {
   return manifest.versions.filter((it) => it.state !== "served" && it !== spared);
 }
 
-/** Returns the expendable versions that are older than the one that a rollback would serve, oldest first. */
-export function olderThanRollback(manifest: Manifest): Version[] {
-  const rollback = inState(manifest, "previous").at(-1)?.number ?? 0;
-  return expendable(manifest).filter(({ number }) => number < rollback);
+/** Returns the expendable versions that no rollback needs, in the order in which a load drops them. */
+export function droppable(manifest: Manifest): Version[] {
+  const all = expendable(manifest);
+  const unneeded = [
+    ...inState(manifest, "rolled back"),
+    ...inState(manifest, "previous").slice(0, -1),
+  ];
+  return unneeded.filter((version) => all.includes(version));
 }
 
 function inState({ versions }: Manifest, wanted: VersionState): Version[] {

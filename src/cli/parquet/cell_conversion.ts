@@ -18,6 +18,8 @@ import { hasSign, integerCells, integerOf } from "./integer_cells.ts";
 
 export const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 const SHOWN_LENGTH_MAX = 200;
+/** By a float's width: the bits of the integers that it holds without rounding. */
+const MANTISSA_BITS: Readonly<Record<number, number>> = { 2: 11, 4: 24, 8: 53 };
 const SECONDS_PER_DAY = 86_400n;
 const DATE64_DIGITS = 3;
 const INT64_MAX: bigint = 2n ** 63n - 1n;
@@ -25,7 +27,9 @@ const INT64_MAX: bigint = 2n ** 63n - 1n;
 /** A value that a type cannot hold exactly. */
 export class UnfitValue extends Error {
   constructor(value: bigint | number, from: ValueType, to: ValueType) {
-    super(`the value ${textOf(value, from)} does not fit ${typeText(to)}`);
+    super(
+      `the value ${textOf(value, from)} does not fit ${typeText(to)} exactly: convert the column`,
+    );
   }
 }
 
@@ -124,13 +128,19 @@ function resized(
   return result;
 }
 
-/** pandas turns integers with nulls into floats. */
+/** pandas turns integers with nulls into floats, which rounds the large ones. */
 function wholeCells({ view, width, count }: Cells, from: ValueType, to: ValueType): Cells {
   const read = numberReader(from, false)!;
   return integerCells(Array.from({ length: count }, (_, i) => {
     const value = read(view, i * width);
     if (!Number.isInteger(value)) throw new UnfitValue(value, from, to);
-    return BigInt(value);
+    if (Math.abs(value) < 2 ** MANTISSA_BITS[width]) return BigInt(value);
+    throw new Error(
+      `the ${typeText(from)} ${
+        BigInt(value)
+      } may be a rounded integer: write the column as integers, ` +
+        'in pandas as "Int64"',
+    );
   }));
 }
 

@@ -16,7 +16,7 @@ export async function uploadFile(
   const contents = { schema, seed, rowCount };
   const bytes = fileBytesOf({ ...plan, ...contents });
   const fitsAgain = await claim.create([bytes], (number) => {
-    warn(`version ${number}, which is older than the rollback, was dropped to make room`);
+    warn(`version ${number}, which no rollback needs, was dropped to make room`);
   });
   if (!fitsAgain) {
     warn("another version of this size will not fit on the server's disk beside its rollback");

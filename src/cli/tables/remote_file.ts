@@ -4,12 +4,15 @@ import { CHUNK_BYTES } from "../../tables/file_builder.ts";
 import type { ByteSource } from "../../tables/file_reading.ts";
 
 const BLOCKS_AHEAD = 2;
+/** Each block ahead takes a connection, which a short read, such as a load's sample, does not need. */
+const FIRST_BLOCKS = 8;
 
 export class RemoteFile implements ByteSource {
   /** By their numbers: the last block that was read, and the following ones. */
   readonly #blocks = new Map<number, Promise<Uint8Array>>();
   /** A new buffer for each block would take a sixth of an update's CPU. */
   readonly #spares: ArrayBufferLike[] = [];
+  #fetchedCount: number = 0;
 
   /** `fetch` fills `into`, or rejects. */
   constructor(
@@ -30,7 +33,8 @@ export class RemoteFile implements ByteSource {
 
   #blockOf(number: number): Promise<Uint8Array> {
     const blocks = this.#blocks;
-    const last = Math.min(number + BLOCKS_AHEAD, Math.ceil(this.bytes / CHUNK_BYTES) - 1);
+    const ahead = this.#fetchedCount < FIRST_BLOCKS ? 0 : BLOCKS_AHEAD;
+    const last = Math.min(number + ahead, Math.ceil(this.bytes / CHUNK_BYTES) - 1);
     for (const [old, block] of blocks) {
       if (old >= number && old <= last) continue;
       blocks.delete(old);
@@ -45,6 +49,7 @@ export class RemoteFile implements ByteSource {
       // Its error counts only once the block is read.
       block.catch(() => {});
       blocks.set(next, block);
+      this.#fetchedCount++;
     }
     return blocks.get(number)!;
   }

@@ -90,6 +90,8 @@ export class TableClient implements Disposable {
         );
       }
       if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
+      // Release 0.12.0 has no updates.
+      if (cause.reason.startsWith("ERR wrong number of arguments")) throw new Error(NEEDS_FILES);
       const reason = cause.reason.startsWith("ERR unknown command")
         ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`
         : cause.reason.slice("ERR ".length);

@@ -95,9 +95,10 @@ async function switchAll(
 ): Promise<void> {
   const pairs = [...chosen].flatMap(([name, { number }]) => [name, String(number)]);
   await client.ask(pairs[0], ["TABLE.SWITCH", ...pairs]);
-  for (const [name, { number, loadedAtMs }] of chosen) {
+  for (const [name, { number, loadedAtMs, origin }] of chosen) {
     const age = timeText(Math.max(0, Date.now() - loadedAtMs) / 1000);
-    output.print(`${name}: version ${number} is served, loaded ${age} ago\n`);
+    const verb = origin === undefined ? "loaded" : "updated";
+    output.print(`${name}: version ${number} is served, ${verb} ${age} ago\n`);
   }
 }
 

@@ -9,7 +9,7 @@ import { ProgressLine } from "../transfer/progress_line.ts";
 import { LoadClaim } from "./load_claim.ts";
 import { readBase } from "./served_version.ts";
 import { TableClient } from "./table_client.ts";
-import { changedColumns, checkKey, type ColumnOptions } from "./update_columns.ts";
+import { changedColumns, checkSource, type ColumnOptions } from "./update_columns.ts";
 import { UpdatedVersion, type UpdateSources } from "./updated_version.ts";
 import { checkVersion, type StoreOptions, storeVersion } from "./version_storing.ts";
 
@@ -59,7 +59,7 @@ function openSources(
   const [changes, deletions] = [path, options.delete].map((source, i) =>
     source === undefined ? null : new ParquetDataset(source, warn, texts, trees[i])
   );
-  if (deletions !== null) checkKey(deletions, schema);
+  if (deletions !== null) checkSource(deletions, schema);
   const columns = changes === null ? [] : changedColumns(changes, schema, options);
   return { changes, typed: { keys, columns, ...live && { live } }, deletions };
 }

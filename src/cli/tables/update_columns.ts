@@ -9,6 +9,9 @@ import type { OpenFile, ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { namedColumns } from "../rows/column_choice.ts";
 import { keyTypeError } from "../rows/key_errors.ts";
 
+/** The column with which the change feeds of Delta and Iceberg mark deleted rows and old values. */
+const CHANGE_TYPE = "_change_type";
+
 export interface ColumnOptions {
   readonly columns?: readonly string[];
   readonly latest?: readonly string[];
@@ -20,7 +23,7 @@ export function changedColumns(
   schema: Schema,
   options: ColumnOptions,
 ): TableColumn[] {
-  checkKey(changes, schema);
+  checkSource(changes, schema);
   const names = new Set(namedColumns(changes, options.columns ?? changes.names));
   // It throws for a name that the source lacks.
   for (const name of names) changes.typesOf(name);
@@ -41,8 +44,15 @@ export function changedColumns(
   return columns;
 }
 
-/** Throws unless a source has the key's columns. A float may have been rounded to another row's ID. */
-export function checkKey(source: ParquetDataset, { keys }: Schema): void {
+/** Throws unless a source lists rows by the key. A float may have been rounded to another row's ID. */
+export function checkSource(source: ParquetDataset, { keys, columns }: Schema): void {
+  if (source.names.includes(CHANGE_TYPE) && !columns.some(({ name }) => name === CHANGE_TYPE)) {
+    throw new Error(
+      `${source.path} is a change feed, which mixes new rows, old values and deletions: split it ` +
+        `into the changes and the source of --delete, both without ${CHANGE_TYPE}, as ` +
+        "examples/delta_changes.py does",
+    );
+  }
   for (const { name } of keys) source.typesOf(name);
   for (const file of filesWithRows(source)) {
     for (const key of keys) {

@@ -15,7 +15,7 @@ import {
   VERSIONS_MAX,
 } from "../../tables/manifest.ts";
 import { LOST_FILE, TableError } from "../../tables/table_error.ts";
-import { expendable, olderThanRollback, without } from "../../tables/version_states.ts";
+import { droppable, expendable, without } from "../../tables/version_states.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
@@ -74,7 +74,7 @@ function* createFiles(
     fileName: fileNameOf(name, fileIdOf(id, i)),
     bytes,
   }));
-  const droppableBytes = totalBytesOf(olderThanRollback(manifest));
+  const droppableBytes = totalBytesOf(droppable(manifest));
   const spareBytes = yield* resultOf(askManager(services, "create", orders, droppableBytes));
   // The served version will be the rollback, and the next load may drop all others.
   const freeableBytes = totalBytesOf(expendable(manifest));
@@ -154,7 +154,7 @@ export const FILE_STEPS = {
    * TABLE.LOAD CREATE name id bytes [bytes ...]
    *
    * It replies with `created`, and 1 if another load of this size would fit afterwards. If only versions
-   * older than the rollback are in the way, it replies with `dropped` and the number of the oldest, and
+   * that no rollback needs are in the way, it replies with `dropped` and the number of the first, and
    * must be repeated.
    */
   create: {
@@ -171,12 +171,12 @@ export const FILE_STEPS = {
       const step = stepOf(c);
       const { name } = step;
       const before = claimedManifest(step);
-      const [oldest] = olderThanRollback(before);
-      if (oldest === undefined) throw new TableError("the table was rolled back: load it again");
-      if (!writeManifest(c, name, without(before, [oldest]))) return;
+      const [first] = droppable(before);
+      if (first === undefined) throw new TableError("the table was rolled back: load it again");
+      if (!writeManifest(c, name, without(before, [first]))) return;
       noteChange(c, NAME_AT);
-      logChange(c, name, `dropped version ${oldest.number} to make room`);
-      updateAndReply(c, (reply) => writeValue(reply, ["dropped", oldest.number]));
+      logChange(c, name, `dropped version ${first.number} to make room`);
+      updateAndReply(c, (reply) => writeValue(reply, ["dropped", first.number]));
     },
   },
 

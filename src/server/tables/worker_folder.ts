@@ -78,7 +78,10 @@ export class WorkerFolder implements TableFolder {
       const endsStretch = offset % SYNC_AHEAD_BYTES + bytes.length >= SYNC_AHEAD_BYTES;
       if (own !== null && endsStretch) this.#syncAhead(own);
     } catch (error) {
-      throw new TableError(`the version's file cannot be written: ${(error as Error).message}`);
+      const reason = error instanceof Deno.errors.NotFound
+        ? "it was deleted, as happens when the server restarts"
+        : (error as Error).message;
+      throw new TableError(`the version's file cannot be written: ${reason}`);
     } finally {
       if (isShort && this.#spareBuffers.length < SPARE_BUFFERS_MAX) this.#spareBuffers.push(buffer);
     }

@@ -127,17 +127,20 @@ pq.write_table(users, "night.parquet")
 write_deltalake("delta", users, configuration={"delta.enableChangeDataFeed": "true"})
 DeltaTable("delta").update(new_values={"zip": "changed"})
 DeltaTable("delta").delete("user_id = 8")
-write_deltalake("delta", pa.table({"user_id": [7, 9], "zip": ["last", None]}), mode="overwrite")`,
+write_deltalake("delta", pa.table({"user_id": [7, 9], "zip": ["last", None]}), mode="overwrite")
+DeltaTable("delta").update(new_values={"user_id": 10}, predicate="user_id = 9")`,
     );
     const [night, changes, gone] = ["night", "changes", "gone"]
       .map((name) => `${folder.path}/${name}.parquet`);
     await table(0, server, "load", "users", night, "--key", "user_id");
-    for (const servedVersion of ["0", "3"]) {
-      await python(`${ROOT}examples/delta_changes.py`, "delta", "user_id", servedVersion);
+    const example = `${ROOT}examples/delta_changes.py`;
+    for (const servedVersion of ["0", "4"]) {
+      await python(example, "delta", "user_id", servedVersion);
       await table(0, server, "update", "users", changes, "--delete", gone);
-      const rows = await ask(server, "TABLE.GET", "users", "IDS", "7", "8", "9");
-      assert.deepEqual(rows, [["zip", "last"], null, ["zip", null]]);
+      const rows = await ask(server, "TABLE.GET", "users", "IDS", "7", "8", "9", "10");
+      assert.deepEqual(rows, [["zip", "last"], null, null, ["zip", null]]);
     }
+    await assert.rejects(python(example, "delta", "user_id", "5"), /has no version 5/);
   },
 );
 

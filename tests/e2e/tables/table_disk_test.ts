@@ -37,7 +37,7 @@ async function collect(server: RunningServer, folder: DataDirectory): Promise<vo
   await table(0, server, "drop", "other");
 }
 
-Deno.test("three versions are kept, and a load drops only those older than the rollback", async () => {
+Deno.test("three versions are kept, and a load drops only those that no rollback needs", async () => {
   using folder = new DataDirectory();
   using data = new DataDirectory();
   const flags = [...data.flags("never"), "--table-disk-limit", "9mb"];
@@ -55,9 +55,12 @@ Deno.test("three versions are kept, and a load drops only those older than the r
   );
   assert.deepEqual([await statesOf(server), tableFilesIn(data)], [states, files]);
   const text = await table(0, server, ...loadOf(folder, 5, 4));
-  assert.match(text, /version 2, which is older than the rollback, was dropped/);
+  assert.match(text, /version 2, which no rollback needs, was dropped/);
   assert.match(text, /another version of this size will not fit/);
   assert.deepEqual(await statesOf(server), ["3 previous", "4 previous", "5 served"]);
+  await table(0, server, "rollback", "users");
+  assert.match(await table(0, server, ...loadOf(folder, 6, 4)), /version 5, .* was dropped/);
+  assert.deepEqual(await statesOf(server), ["3 previous", "4 previous", "6 served"]);
 });
 
 Deno.test(

@@ -136,7 +136,7 @@ Deno.test("neither a load nor a switch serves a version whose file has vanished"
     `${data.path}/${await until("a file", () => tableFilesIn(data).find((it) => it !== files[0]))}`;
   const failing = table(1, server, ...loadOf(folder, 2), ...SLOWLY);
   Deno.removeSync(await newPath());
-  assert.match(await failing, /file cannot be written/);
+  assert.match(await failing, /file cannot be written: it was deleted/);
   assert.deepEqual(tableFilesIn(data), files);
   await table(0, server, ...loadOf(folder, 2), "--no-switch");
   Deno.truncateSync(await newPath(), 8192);

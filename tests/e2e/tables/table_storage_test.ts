@@ -211,7 +211,7 @@ Deno.test("a load is refused if JetStream or a live node could not hold it", NAT
     for (const night of [2, 3]) await table(0, node, ...loadOf(folder, night, ROWS));
     assert.match(
       await table(0, node, ...long(4)),
-      /version 1, which is older than the rollback, was dropped/,
+      /version 1, which no rollback needs, was dropped/,
     );
     assert.match(
       await table(1, node, ...long(5)),

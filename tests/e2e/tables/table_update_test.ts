@@ -64,10 +64,13 @@ Deno.test("an update refuses bad input by its cause, and changes nothing", async
     `${folder.path}/listed/_committed_1`,
     JSON.stringify({ added: ["part-1.parquet", "part-2.parquet"] }),
   );
+  const feed = file({ id: [1n], text: ["a"], _change_type: ["delete"] });
   const others = { id: ids(ROWS, 2 * ROWS), text: Array(ROWS).fill("") };
   const refusals: [RegExp, ...string[]][] = [
     [/does not store: "extra"/, file({ id: [1n], text: ["a"], extra: [1] })],
     [/"clicks" \(only live\)/, file({ id: [1n], clicks: [1n] })],
+    [/is a change feed/, feed, "--columns", "text"],
+    [/is a change feed/, "--delete", feed],
     [/has no column "id"/, file({ text: ["a"] })],
     [/has no column "id"/, "--delete", file({ text: ["a"] })],
     [/has no column "nihgt"/, one, "--columns", "nihgt"],
@@ -89,7 +92,7 @@ Deno.test("an update refuses bad input by its cause, and changes nothing", async
   for (const [message, ...args] of refusals) {
     assert.match(await tool(1, "update", ...args), message);
   }
-  assert.match(`${await ask(server, "INFO", "stats")}`, /table_loads_refused:19\b/);
+  assert.match(`${await ask(server, "INFO", "stats")}`, /table_loads_refused:21\b/);
   assert.match(await tool(2, "update"), /needs a source of changes, --delete, or both/);
   await tool(2, "update", "--delete", one, "--latest", "text");
   await tool(2, "update", "--delete", one, "--delete", one);
@@ -134,7 +137,7 @@ Deno.test("the last whole load outlasts the updates, a backup, and a lack of spa
   await test.load(2, LONG_TEXT);
   await tool(0, "rollback");
   for (const hour of [3, 4, 5]) await test.update(0, hour);
-  assert.match(await test.update(0, 6), /version 3, which is older than the rollback, was dropped/);
+  assert.match(await test.update(0, 6), /version 3, which no rollback needs, was dropped/);
   const states = ["1 previous", "4 previous", "5 previous", "6 served"];
   assert.deepEqual(await statesOf(server), states);
   const status = await tool(0, "status");
@@ -148,6 +151,7 @@ Deno.test("the last whole load outlasts the updates, a backup, and a lack of spa
     await table(0, copy, "switch", "users", "--version", `${night}`);
     assert.deepEqual(await nightsOf(copy, "0", "1"), [1, night]);
   }
+  assert.match(await tool(0, "rollback"), /version 5 is served, updated /);
   await test.update(0, 7, "--keep", "1");
   assert.deepEqual(await statesOf(server), ["1 previous", "7 served"]);
   await test.load(8, LONG_TEXT, "--keep", "2");

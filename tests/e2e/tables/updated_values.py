@@ -21,7 +21,9 @@ REFUSED = object()
 CONVERSIONS = [
     ("int8", "int64", -128, -128),
     ("int8", "int64", 128, REFUSED),
-    ("uint64", "float64", 2.0**63, 2**63),
+    ("uint64", "float64", 2.0**53 - 1, 2**53 - 1),
+    ("int64", "float64", -(2.0**53), REFUSED),
+    ("int64", "float32", 2.0**24, REFUSED),
     ("uint32", "float64", -1.0, REFUSED),
     ("int64", "float64", 1.5, REFUSED),
     ("int64", "float32", float("nan"), REFUSED),
