@@ -48,9 +48,8 @@ export class TableTarget implements Disposable {
   }
 
   static async find(seed: Endpoint, database: number): Promise<TableTarget> {
-    const map = await ClusterMap.read(seed);
+    const map = await completeMapOf(seed);
     if (map === null) return new TableTarget(seed, null, null, database);
-    if (!map.isComplete) throw new SlotsUnserved(seed);
     // At ONE, a failover would lose acknowledged rows. A stricter default stays.
     const info = await askOnce(seed, ["CLUSTER", "INFO"]).catch(() => "");
     const isDurable = /^cluster_consistency:(?!one)/m.test(String(info));
@@ -170,6 +169,20 @@ export class TableTarget implements Disposable {
       for (const part of withinCallSize(own)) yield [node, part];
     }
   }
+}
+
+/** Returns null for a standalone server. It waits for a failover as long as a call would. */
+async function completeMapOf(seed: Endpoint): Promise<ClusterMap | null> {
+  for (let retry = 0; retry < REDIRECT_RETRIES_MAX; retry++) {
+    try {
+      const map = await ClusterMap.read(seed);
+      if (map === null || map.isComplete) return map;
+    } catch (error) {
+      if (!(error instanceof SlotsUnserved)) throw error;
+    }
+    await sleep(REDIRECT_RETRY_MS);
+  }
+  throw new SlotsUnserved(seed);
 }
 
 function* withinCallSize(batch: RowBatch): Generator<RowBatch> {
