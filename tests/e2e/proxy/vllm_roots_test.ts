@@ -51,6 +51,8 @@ class MockVllm implements AsyncDisposable {
 async function ask(proxy: ProxyClient, input: string): Promise<string> {
   const headers = { ...RECORDED_HEADERS, authorization: KEY, connection: "close" };
   const { cache, text } = await proxy.post(CHAT, versionedRequest(input), headers);
+  // The root has changed between this request's lookup and its call, so it counts for neither.
+  if (cache === "fwd=miss; detail=version") return await ask(proxy, input);
   return outcomeOf(cache, text);
 }
 
