@@ -253,6 +253,20 @@ Deno.test("an update works on a full server, and needs permission to read the ta
   assert.deepEqual(await test.nights("0", "1"), [1, 2]);
 });
 
+Deno.test("a write's reply changes only with the commands of other clients", async () => {
+  await using server = await startServer({ workers: 2 });
+  const step = (name: string, ...args: string[]): Promise<unknown> =>
+    ask(server, "TABLE.LOAD", name, "users", "0123456789abcdef", ...args);
+  assert.match(`${await step("BEGIN", "UPDATES")}`, /syntax error/);
+  await step("BEGIN");
+  await step("CREATE", "100");
+  const count = await step("WRITE", "0", "0", "a");
+  await step("RENEW", "50");
+  assert.equal(await step("WRITE", "0", "1", "b"), count);
+  await ask(server, "GET", "other");
+  assert.equal(await step("WRITE", "0", "2", "c"), Number(count) + 1);
+});
+
 Deno.test("updates open from stored files, and a table of 0.12.0 takes one", async () => {
   for (const fixture of ["tables-v2-updated", "tables-0.12.0"]) {
     using data = new DataDirectory();
