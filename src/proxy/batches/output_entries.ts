@@ -42,13 +42,18 @@ export function entriesOf(
   const allBytes = inputs.reduce((sum, input) => sum + roundedSize(input), 0);
   const { length, width } = sizesOf(items, request);
   const bySize = new Map<number, OutputDescription>();
-  // The upstream reports only the total, so each input gets a share by its size.
-  const share = (total: number, size: number) => Math.round(total * size / allBytes * 100) / 100;
+  // The upstream reports only the total, so each input gets a share by its size. The shares of
+  // the time are rounded down, so that a hit never saves more than the call has taken.
+  const share = (total: number, size: number, round: (value: number) => number): number =>
+    round(total * size / allBytes * 100) / 100;
   return items.map(({ body, indexAt, columns }, i) => {
     const size = roundedSize(inputs[i]);
     let description = bySize.get(size);
     if (description === undefined || description.indexAt !== indexAt || columns) {
-      const cost = { tokens: share(tokens, size), modelMs: share(modelMs, size) };
+      const cost = {
+        tokens: share(tokens, size, Math.round),
+        modelMs: share(modelMs, size, Math.floor),
+      };
       description = { ...shared, ...cost, indexAt, columns, length, width };
       bySize.set(size, description);
     }

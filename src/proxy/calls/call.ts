@@ -367,7 +367,7 @@ export class Call implements AnswerSink, Swept {
 
   /** The time is counted as it passes, so that a call that hangs shows. */
   #countTime(nowMs: number): void {
-    const modelMs = Math.round(nowMs - this.#sentAtMs);
+    const modelMs = nowMs - this.#sentAtMs;
     this.#parts.statistics.add(this.#plan.model, "callMs", modelMs - this.#countedMs);
     this.#countedMs = modelMs;
   }

@@ -49,7 +49,7 @@ export class SampleCalls {
     statistics.add(model, "calls");
     statistics.add(model, "extraCalls");
     const answer = await this.#send(body);
-    statistics.add(model, "callMs", Math.round(sweep.nowMs() - sentAtMs));
+    statistics.add(model, "callMs", sweep.nowMs() - sentAtMs);
     const answers = answer && await this.inputs.split(answer, indexes, this.#head!);
     if (answers === null) statistics.notStored(model, answer === null ? "status" : "incomplete");
     this.hasFailed = answers === null;

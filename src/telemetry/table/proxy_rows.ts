@@ -31,7 +31,7 @@ export const MODEL_COUNTERS = {
     info: `bypassed_${reason}`, prometheus: "mayfly_proxy_bypassed_requests_total", labels: { reason },
   }])) as object as Record<`bypassed_${BypassReason}`, MetricNames>,
   calls: { help: "Model calls for cacheable requests.", info: "model_calls", prometheus: "mayfly_proxy_model_calls_total" },
-  callMs: { help: "Time spent in those calls.", info: "model_ms", prometheus: "mayfly_proxy_model_seconds_total", unit: "ms" },
+  callMs: { help: "Time spent in those calls.", info: { model_ms: Math.round }, prometheus: "mayfly_proxy_model_seconds_total", unit: "ms" },
   notStored: { help: "Those calls that failed, or whose answer was not stored.",
     info: "not_stored", prometheus: "mayfly_proxy_answers_not_stored_total" },
   cachedInputs: { help: "Embedding inputs and rows, by whether they were cached or sent to the model.",
