@@ -19,12 +19,13 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  quick:
+  basic:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v6
-      - run: npx --yes "$PINNED_DENO" task quick
+      - run: npx --yes "$PINNED_DENO" task check
+      - run: npx --yes "$PINNED_DENO" task test
 
   tests:
     runs-on: ubuntu-24.04
@@ -62,7 +63,7 @@ jobs:
       - run: npx --yes "$PINNED_DENO" task compile
       - name: The executable runs with default settings
         run: npx --yes "$PINNED_DENO" run -A tests/release/smoke_check.ts dist/mayfly serve
-      - run: npx --yes "$PINNED_DENO" task test
+      - run: npx --yes "$PINNED_DENO" task test:short
       - name: Threads share memory correctly on a weakly ordered processor
         if: runner.arch == 'ARM64'
         run: npx --yes "$PINNED_DENO" task test:long tests/sim

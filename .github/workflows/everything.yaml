@@ -46,7 +46,7 @@ jobs:
         with:
           python-version: "3.15"
       - run: pip install --require-hashes --requirement tools/build/release_deno.txt
-      - run: deno task test
+      - run: deno task test:short
 
   macos-code-paths:
     # Outside a container, so that the tests also run as a user other than root.
@@ -54,6 +54,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
-      - run: npx --yes deno@2.9.11 task test
+      - run: npx --yes deno@2.9.11 task test:short
         env:
           MAYFLY_TEST_PLATFORM: darwin-aarch64

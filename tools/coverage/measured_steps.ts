@@ -21,7 +21,7 @@ export function measuredSteps(
   suite: MeasuredSuite | undefined,
 ): Step[] {
   const isShort = suite === "test" || (suite === undefined && paths.length === 0);
-  const mode: Mode = isShort ? "test" : "test:all";
+  const mode: Mode = isShort ? "test:short" : "test:all";
   const usable = files.filter(({ path }) => !SOURCE_TESTS.includes(path))
     .filter((file) => suite !== "core" || file.suite === "test" || CORE.includes(file.path));
   const otherBackends = suite === "all" ? findOtherBackends() : [];

@@ -1,7 +1,7 @@
 // `deno task mutants`: switches off a sample of `if` conditions, and lists those that no test misses.
 //
 // A mutant is one condition that is always false. The task first runs the named test files, or else
-// `deno task test`, without a mutant. Each mutant then meets only the steps that passed and took
+// `deno task test:short`, without a mutant. Each mutant then meets only the steps that passed and took
 // its condition. This task and `coverage` reuse that first run until a file changes. The verdicts
 // are:
 //

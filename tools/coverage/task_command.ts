@@ -11,7 +11,7 @@ export interface TaskOptions {
 
 /** Returns a command whose action receives the test paths and `TaskOptions`. */
 export function taskCommand(name: string): Command {
-  const suite = "task test (the default without paths), also CI's core, or task test:all";
+  const suite = "task test:short (the default without paths), also CI's core, or task test:all";
   return new Command(`deno task ${name}`)
     .argument("[paths...]", "run only the test files whose path contains this text", addPath)
     .addOption(new Option("--suite <name>", suite).choices(MEASURED_SUITES))

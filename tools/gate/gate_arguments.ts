@@ -6,12 +6,12 @@ import { SHARE_COUNT, shareOfCommit } from "./long_shares.ts";
 
 const HELP = `usage: deno task ${MODES.join("|")} [PATH...] [OPTIONS]
 
-  check      format, lint, and the types of src/
-  quick      check, and the unit tests of test
-  test       unit tests, and the short end-to-end tests
-  test:long  simulations, crash loops, load tests and the other I/O back ends
-  test:all   test and test:long
-  ok         check, test:all, and the benchmarks at toy size
+  check       format, lint, and the types of src/ and the unit tests
+  test        unit tests, and one end-to-end file per protocol and job; with PATH, any short file
+  test:short  test, and all other short files
+  test:long   simulations, crash loops, load tests and the other I/O back ends
+  test:all    test:short and test:long
+  ok          check, test:all, and the benchmarks at toy size
 
   PATH                run only the test files whose path contains this text
   --filter TEXT       run only the tests whose title contains TEXT, or matches /REGEX/

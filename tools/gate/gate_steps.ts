@@ -1,10 +1,11 @@
 // The steps of each test task: static checks, tests and benchmarks.
 
+import { isBasic } from "./basic_tests.ts";
 import { type StepTime, type StepTimes, UNKNOWN_TIME } from "./step_times.ts";
-import type { Suite, TestFile } from "./test_suites.ts";
+import { isUnit, type Suite, type TestFile, UNIT_FOLDER } from "./test_suites.ts";
 import { testVariants, THOROUGH_LOOPS } from "./test_variants.ts";
 
-export const MODES = ["check", "quick", "test", "test:long", "test:all", "ok"] as const;
+export const MODES = ["check", "test", "test:short", "test:long", "test:all", "ok"] as const;
 export type Mode = (typeof MODES)[number];
 
 export interface Selection {
@@ -35,16 +36,12 @@ type UntimedStep = Omit<Step, "time" | "timeoutMs">;
 interface Task {
   readonly hasChecks: boolean;
   readonly suites: readonly Suite[];
-  /** Limits the suites to this folder. */
-  readonly folder?: string;
 }
-
-const UNIT_FOLDER = "tests/unit/";
 
 const TASKS: Readonly<Record<Mode, Task>> = {
   check: { hasChecks: true, suites: [] },
-  quick: { hasChecks: true, suites: ["test"], folder: UNIT_FOLDER },
   test: { hasChecks: false, suites: ["test"] },
+  "test:short": { hasChecks: false, suites: ["test"] },
   "test:long": { hasChecks: false, suites: ["long"] },
   "test:all": { hasChecks: false, suites: ["test", "long"] },
   ok: { hasChecks: true, suites: ["test", "long"] },
@@ -104,7 +101,9 @@ export function gateSteps(
     return { ...step, time, timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs) };
   }).sort((a, b) => b.time.seconds - a.time.seconds);
   // In a fresh clone, unit tests can run while the other tests' packages are downloaded.
-  if (mode === "test") steps.sort((a, b) => Number(needsServers(a)) - Number(needsServers(b)));
+  if (mode === "test" || mode === "test:short") {
+    steps.sort((a, b) => Number(needsServers(a)) - Number(needsServers(b)));
+  }
   return steps;
 }
 
@@ -114,12 +113,13 @@ export function needsServers({ args }: Step): boolean {
 
 function selectSteps(selection: Selection, files: readonly TestFile[]): UntimedStep[] {
   const { mode, paths, title, otherBackends = [] } = selection;
-  const { hasChecks, suites, folder = "" } = TASKS[mode];
+  const { hasChecks, suites } = TASKS[mode];
   const selected = files.filter(({ path }) =>
     paths.length === 0 || paths.some((part) => path.includes(part))
   );
-  const inTask = selected.filter(({ path, suite }) =>
-    suites.includes(suite) && path.startsWith(folder)
+  const isBasicOnly = mode === "test" && paths.length === 0;
+  const inTask = selected.filter((file) =>
+    suites.includes(file.suite) && (!isBasicOnly || isBasic(file))
   );
   const repeated = (suites.includes("long") ? testVariants(otherBackends) : []).flatMap((variant) =>
     selected.filter(({ path }) => variant.paths.includes(path)).map((file) => ({
@@ -145,14 +145,15 @@ function selectSteps(selection: Selection, files: readonly TestFile[]): UntimedS
   return [...hasChecks ? CHECKS : [], ...tests, ...mode === "ok" ? BENCHMARKS : []];
 }
 
-function isUnit({ path }: TestFile): boolean {
-  return path.startsWith(UNIT_FOLDER);
-}
-
-/** Returns the name of the file's process. The short tests of a folder of `unit` share one. */
+/**
+ * Returns the name of the file's process. The short tests of a folder of `unit` share one, and its
+ * costly ones another, so that a step's recorded time holds for every task.
+ */
 function groupOf(file: TestFile): string {
   const isShared = isUnit(file) && file.suite === "test" && !file.isAlone;
-  return isShared ? file.path.split("/", 3).join("/") : file.path;
+  if (!isShared) return file.path;
+  const folder = `${file.path.split("/", 3).join("/")}/`;
+  return isBasic(file) ? folder : `${folder} (costly)`;
 }
 
 function testStep(files: readonly TestFile[], title: string | undefined): UntimedStep {
@@ -164,7 +165,7 @@ function testStep(files: readonly TestFile[], title: string | undefined): Untime
     ...isGroup ? ["tools/gate/test_group.ts", "--"] : [],
     ...files.map(({ path }) => path),
   ];
-  const name = isGroup ? `${groupOf(first)}/` : first.path;
+  const name = isGroup ? groupOf(first) : first.path;
   return { ...plainStep(name, args), tests: true, isAlone: first.isAlone };
 }
 

@@ -31,7 +31,7 @@ export const REQUIRED: readonly string[] = [
 
 /** The rest of the core, which a slow machine leaves out to end in time. */
 const PREFERRED: readonly string[] = [
-  // These guard critical code, but would make `deno task test` too long.
+  // These guard critical code, but would make `deno task test:short` too long.
   "e2e/proxy/no_harm",
   "e2e/tables/table_cluster",
   "e2e/tables/table_faults",

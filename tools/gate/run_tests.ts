@@ -1,5 +1,5 @@
-// The runner behind `deno task check`, `quick`, `test`, `test:long`, `test:all` and `ok`. It runs
-// each step once in its own process, shows progress, and ends with `N passed, N failed, N skipped`.
+// The runner behind `deno task check`, `ok` and the test tasks. It runs each step once in its own
+// process, shows progress, and ends with `N passed, N failed, N skipped`.
 //
 // The folders of `tests/`:
 //
@@ -33,7 +33,7 @@
 //   is stored.
 // - MAYFLY_TEST_PLATFORM=darwin-aarch64 takes that platform's code paths in the tests and their
 //   servers, and skips the tests that need Linux. The kernel and the programs remain Linux's. The
-//   nightly workflow runs `test` this way.
+//   nightly workflow runs `test:short` this way.
 // - MAYFLY_BENCH_TOY=1 runs a benchmark at toy size.
 
 import { oldDenoError } from "../../src/runtime/deno_version.ts";

@@ -1,6 +1,6 @@
-// Finds the test files. A file's first line alone decides how it runs:
+// Finds the test files. A file's first line decides how it runs:
 //
-//   (any other line)         in `deno task test`
+//   (any other line)         in `deno task test:short`, and in `test` if basic_tests.ts says so
 //   // suite: long           in `deno task test:long`
 //   // suite: NAME, alone    in the suite `test` or `long`, while no other test runs
 
@@ -13,6 +13,8 @@ export interface TestFile {
   readonly isAlone: boolean;
 }
 
+export const UNIT_FOLDER = "tests/unit/";
+
 const SUITE_LINE = /^\/\/ suite: (test|long)(, alone)?\r?\n/;
 
 /** Classifies a test file. Throws if it has a `// suite:` line that would be ignored. */
@@ -24,6 +26,10 @@ export function testFile(path: string, source: string): TestFile {
     throw new Error(`${path}: expected ${expected}: received "${invalid[0]}"`);
   }
   return { path, suite: suite as Suite, isAlone: alone !== undefined };
+}
+
+export function isUnit({ path }: TestFile): boolean {
+  return path.startsWith(UNIT_FOLDER);
 }
 
 /** Every `*_test.ts` below `root`'s `tests/`, sorted by path. `root` ends with a separator. */

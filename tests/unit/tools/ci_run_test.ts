@@ -15,7 +15,7 @@ async function run(
   const script = Deno.readTextFileSync(`${ROOT}.ci/run`);
   const deno = `pinned_deno() { case "$1 $2" in
     "task check") ${check};;
-    "task test") ${test};;
+    "task test:short") ${test};;
     "task test:all") ${onNode};;
     "task test:long") ${long};; esac; }`;
   const { code, stdout } = await new Deno.Command("bash", {

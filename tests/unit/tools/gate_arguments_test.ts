@@ -40,7 +40,7 @@ Deno.test("readGateArguments() returns the help for --help and -h in any positio
   for (const args of [["test", "--help"], ["--help"], ["ok", "x", "-h"]]) {
     const asked = readGateArguments(args);
     assert.ok("text" in asked && asked.isHelp);
-    assert.match(asked.text, /^usage: deno task check\|quick\|test\|test:long/);
+    assert.match(asked.text, /^usage: deno task check\|test\|test:short\|test:long/);
   }
 });
 

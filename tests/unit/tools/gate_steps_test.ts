@@ -1,6 +1,7 @@
 // Which steps each test task runs.
 
 import assert from "node:assert/strict";
+import { BASIC_END_TO_END, COSTLY_UNIT_TESTS } from "../../../tools/gate/basic_tests.ts";
 import { gateSteps, type Mode } from "../../../tools/gate/gate_steps.ts";
 import { ROOT } from "../../../tools/build/runtime_flags.ts";
 import { UNKNOWN_TIME } from "../../../tools/gate/step_times.ts";
@@ -22,8 +23,9 @@ function names(mode: Mode, paths: string[] = [], title?: string): string[] {
 
 Deno.test("gateSteps() gives each task its suites", () => {
   assert.deepEqual(names("check"), CHECKS);
-  assert.deepEqual(names("quick"), [...CHECKS, UNIT]);
-  assert.deepEqual(names("test"), [UNIT, E2E]);
+  assert.deepEqual(names("test"), [UNIT]);
+  assert.deepEqual(names("test", ["e2e"]), [E2E]);
+  assert.deepEqual(names("test:short"), [UNIT, E2E]);
   assert.deepEqual(names("test:long"), [SIM]);
   assert.deepEqual(names("test:all"), [E2E, SIM, UNIT]);
   const benchmarks = [
@@ -42,7 +44,7 @@ Deno.test("gateSteps() gives each task its suites", () => {
 
 Deno.test("gateSteps() runs only tests under a filter", () => {
   assert.deepEqual(names("ok", ["e2e", "a_test"]), [E2E, UNIT]);
-  const [step, ...others] = gateSteps({ mode: "quick", paths: [], title: "GET" }, FILES);
+  const [step, ...others] = gateSteps({ mode: "test", paths: [], title: "GET" }, FILES);
   assert.ok(step.args.includes("--filter=GET"));
   assert.deepEqual(others, []);
 });
@@ -52,9 +54,9 @@ Deno.test("gateSteps() rejects a path that matches nothing, and names a task tha
   assert.throws(() => names("test", ["sim"]), /`deno task test:all sim` runs tests\/sim\/c_test/);
 });
 
-Deno.test("test and test:long together run every test file exactly once", () => {
+Deno.test("test:short and test:long together run every test file exactly once", () => {
   const files = findTestFiles(ROOT);
-  const run = (["test", "test:long"] as const)
+  const run = (["test:short", "test:long"] as const)
     .flatMap((mode) => gateSteps({ mode, paths: [], title: undefined }, files))
     .filter(({ env }) => Object.keys(env).length === 0)
     .flatMap(({ args }) => args.filter((arg) => arg.endsWith("_test.ts")));
@@ -62,12 +64,25 @@ Deno.test("test and test:long together run every test file exactly once", () => 
   assert.deepEqual(run.sort(), files.map(({ path }) => path).sort());
 });
 
+Deno.test("test runs the basic end-to-end files, and all short unit tests but the costly ones", () => {
+  const files = findTestFiles(ROOT);
+  const pathsOf = (mode: Mode): Set<string> => {
+    const steps = gateSteps({ mode, paths: [], title: undefined }, files);
+    return new Set(steps.flatMap(({ args }) => args.filter((arg) => arg.endsWith("_test.ts"))));
+  };
+  const basic = pathsOf("test");
+  const others = pathsOf("test:short").difference(basic);
+  const isUnit = (path: string): boolean => path.startsWith("tests/unit/");
+  assert.deepEqual([...basic].filter((path) => !isUnit(path)).sort(), BASIC_END_TO_END.toSorted());
+  assert.deepEqual([...others].filter(isUnit).sort(), COSTLY_UNIT_TESTS.toSorted());
+});
+
 Deno.test("only test:long repeats files in other environments, and all of them exist", () => {
   const otherBackends = ["epoll", "runtime"], files = findTestFiles(ROOT);
   const repeated = (mode: Mode) =>
     gateSteps({ mode, paths: [], title: undefined, otherBackends }, files)
       .filter(({ env }) => Object.keys(env).length > 0).map(({ args }) => args.at(-1)).sort();
-  assert.deepEqual(repeated("test"), []);
+  assert.deepEqual(repeated("test:short"), []);
   assert.deepEqual(
     repeated("test:long"),
     testVariants(otherBackends).flatMap(({ paths }) => paths).sort(),
@@ -135,7 +150,7 @@ Deno.test("testFile() takes the suite from the first line only, and rejects a mi
 });
 
 Deno.test("gateSteps() type-checks the source and the unit tests, and lints everything", () => {
-  const steps = gateSteps({ mode: "quick", paths: [], title: undefined }, []);
+  const steps = gateSteps({ mode: "check", paths: [], title: undefined }, []);
   const argsOf = (step: string) => steps.find(({ name }) => name === step)!.args;
   assert.deepEqual(argsOf("types"), ["check", "--quiet", "src", "tests/unit/**/*_test.ts"]);
   assert.deepEqual(argsOf("lint"), ["lint"]);
