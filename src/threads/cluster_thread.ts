@@ -155,8 +155,7 @@ async function openNats(config: Config): Promise<Nats | null> {
 /** Returns the address of the network interface through which this machine reaches the server. */
 async function localHostTo(server: string): Promise<string> {
   const [hostname, port] = hostAndPort(server);
-  const socket = await Deno.connect({ hostname, port: Number(port) });
-  using _socket = socket;
+  using socket = await Deno.connect({ hostname, port: Number(port) });
   return socket.localAddr.hostname;
 }
 

@@ -11,7 +11,6 @@ type Rewrite = (code: string, folder: string) => Edit[];
 
 export const SERVER_REWRITES: readonly Rewrite[] = [
   lazyImports,
-  lazyRequire,
   plainMembers,
   youngClosures,
   functionScope,
@@ -40,7 +39,7 @@ export function rewriteBundle(paths: readonly string[], rewrites: readonly Rewri
   }
   if (unmatched.size === 0) return;
   const names = Array.from(unmatched, ({ name }) => `${name}()`).join(", ");
-  throw new Error(`Cannot bundle: ${names} matched nothing with Deno ${Deno.version.deno}`);
+  throw new Error(`Cannot bundle: ${names} matched nothing`);
 }
 
 /**
@@ -51,16 +50,6 @@ function lazyImports(code: string, folder: string): Edit[] {
   return [...code.matchAll(/\bimport\("(\.\.?\/[^"]+)"\)/g)]
     .filter(([, target]) => existsSync(`${folder}/${target}`))
     .map((match) => replacing(match, `import(String("${match[1]}"))`));
-}
-
-/**
- * Makes the bundler's `require()` load `node:module` when it is called. Every thread imports its
- * definition, but only some packages use it.
- */
-function lazyRequire(code: string): Edit[] {
-  const match = /import\{createRequire as (\w+)\} ?from ?"node:module";/.exec(code);
-  const body = 'return name=>process.getBuiltinModule("node:module").createRequire(url)(name)';
-  return match === null ? [] : [replacing(match, `function ${match[1]}(url){${body}}`)];
 }
 
 function replacing(match: RegExpExecArray, text: string): Edit {

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 
 const FOLDER = "dist/serve";
-const ADAPTER_FOLDER = "node";
+export const ADAPTER_FOLDER = "node";
 /** The module that Node.js must import before `main.js`, relative to a bundle's folder. */
 export const ADAPTER_ENTRY: string = `${ADAPTER_FOLDER}/preload.js`;
 /**
@@ -16,16 +16,17 @@ export const ADAPTER_ENTRY: string = `${ADAPTER_FOLDER}/preload.js`;
  * bundle must not be deleted at once.
  */
 const BUNDLES_KEPT = 8;
-/** The default time limit for bundling, including the download of the packages and the bundler. */
+/** The default time limit for bundling, including the download of the packages. */
 const BUNDLE_MS_MAX = 600_000;
 /**
  * The age at which a temporary folder counts as abandoned. A process ID would not show that, because
  * containers that share a checkout cannot see each other's processes.
  */
 const ABANDONED_AFTER_MS = BUNDLE_MS_MAX;
-const AWS_SDK = "aws_exports";
+/** The module that is bundled apart, for the tools that read S3. */
+export const AWS_SDK = "aws_exports";
 const TEMPORARY_SUFFIX = ".tmp";
-const OUTPUT_FLAGS: readonly string[] = ["--platform=deno", "--sourcemap=external"];
+const BUNDLER = "tools/build/bundler.ts";
 
 /**
  * Returns the folder of the current bundle, relative to `root`, which ends with a separator. Its
@@ -45,6 +46,7 @@ export async function currentBundle(
     Deno.mkdirSync(root + temporary, { recursive: true });
     onBuild?.();
     await bundle(root, temporary, msMax);
+    await rewrite(root, temporary);
     if (fingerprintOf(root) !== fingerprint) throw new Error("the source changed meanwhile");
     Deno.renameSync(root + temporary, root + folder);
     await warmModuleCache(root, folder);
@@ -69,43 +71,31 @@ export function filesIn(root: string, folder: string): string[] {
     .sort();
 }
 
+/** The bundler is a process of its own, so that it resolves packages by the deno.json of `root`. */
 async function bundle(root: string, output: string, msMax: number): Promise<void> {
   const signal = AbortSignal.timeout(msMax);
-  const run = async (...args: string[]): Promise<void> => {
-    const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-      args: ["bundle", "--quiet", "--frozen", ...OUTPUT_FLAGS, ...args],
-      cwd: root,
-      env: { NO_COLOR: "1" },
-      stdin: "null",
-      signal,
-    }).output();
-    if (signal.aborted) {
-      throw new Error(`bundling timed out after ${msMax / 1000} s: check the npm registry`);
-    }
-    if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
-  };
-  await run(
-    // Inlines the constants of other modules: 5 to 12 % less CPU for most commands.
-    "--minify",
-    "--code-splitting",
-    `--outdir=${output}`,
-    "src/main.ts",
-    // The bundler does not follow `new Worker()`.
-    ...filesIn(root, "src/threads").filter((path) => path.endsWith(".ts")),
-  );
-  // A run of its own keeps the adapter out of the chunks that Deno loads.
-  const adapter = `${output}/${ADAPTER_FOLDER}`;
-  await run("--code-splitting", `--outdir=${adapter}`, "src/runtime/node/preload.ts");
+  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["run", "--quiet", "--allow-all", "--frozen", BUNDLER, output],
+    cwd: root,
+    env: { NO_COLOR: "1" },
+    stdin: "null",
+    signal,
+  }).output();
+  if (signal.aborted) {
+    throw new Error(`bundling timed out after ${msMax / 1000} s: check the npm registry`);
+  }
+  if (!success) throw new Error(new TextDecoder().decode(stderr).trim());
+}
+
+async function rewrite(root: string, output: string): Promise<void> {
   // Imported here, so that a start with an existing bundle does not load the parser.
   const { rewriteBundle, ADAPTER_REWRITES, SERVER_REWRITES } = await import("./bundle_rewrites.ts");
-  rewriteBundle(
-    modulesAmong(denoFilesIn(root, output)).map((path) => root + path),
-    SERVER_REWRITES,
-  );
-  rewriteBundle(modulesAmong(filesIn(root, adapter)).map((path) => root + path), ADAPTER_REWRITES);
-  // Split into chunks, the SDK could not import its CommonJS modules, which roles and SSO need.
-  await run("--minify", `--outdir=${output}`, `src/cli/sources/${AWS_SDK}.ts`);
-  rewriteBundle([`${root}${output}/${AWS_SDK}.js`], []);
+  const sdk = `${root}${output}/${AWS_SDK}.js`;
+  const server = modulesAmong(denoFilesIn(root, output)).map((path) => root + path);
+  const adapter = modulesAmong(filesIn(root, `${output}/${ADAPTER_FOLDER}`));
+  rewriteBundle(server.filter((path) => path !== sdk), SERVER_REWRITES);
+  rewriteBundle(adapter.map((path) => root + path), ADAPTER_REWRITES);
+  rewriteBundle([sdk], []);
 }
 
 /** Returns the files of a bundle, except those of the adapter for Node.js. */

@@ -1,5 +1,5 @@
 // A plugin for `deno lint`: one variable per declaration, no comma operator, and no assignment
-// inside an expression. It also finds a `using` that the bundle would lose.
+// inside an expression.
 
 import { isExempt } from "./exempt_files.ts";
 
@@ -14,34 +14,9 @@ function standsAlone(node: Deno.lint.AssignmentExpression): boolean {
   return parent.type === "ExpressionStatement";
 }
 
-/**
- * The minifier inlines a variable whose only use is in the next statement. It does so with `using` too,
- * whose value is then never disposed.
- */
-function findInlinedUsing(context: Deno.lint.RuleContext): Deno.lint.LintVisitor {
-  if (!/(?:^|\/)src\//.test(context.filename)) return {};
-  return {
-    BlockStatement({ body }) {
-      for (const [i, node] of body.entries()) {
-        if (node.type !== "VariableDeclaration" || !node.kind.endsWith("using")) continue;
-        const name = context.sourceCode.getText(node.declarations[0].id).split(":")[0];
-        const use = new RegExp(`(?<![.\\w])${name}\\b`, "g");
-        const [next, ...later] = body.slice(i + 1).map((statement) =>
-          context.sourceCode.getText(statement).match(use)?.length ?? 0
-        );
-        if (next !== 1 || later.some((count) => count > 0)) continue;
-        const message =
-          `The bundle may not dispose it: write const ${name}, and using _${name} = ${name}`;
-        context.report({ node, message });
-      }
-    },
-  };
-}
-
 export default {
   name: "mayfly",
   rules: {
-    "no-inlined-using": { create: findInlinedUsing },
     "one-variable": rule((context) => ({
       VariableDeclaration(node) {
         if (node.declarations.length === 1) return;

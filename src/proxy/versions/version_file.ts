@@ -76,7 +76,6 @@ async function replace(directory: string, path: string, text: string): Promise<v
 }
 
 async function sync(path: string, options: Deno.OpenOptions): Promise<void> {
-  const file = await Deno.open(path, options);
-  using _file = file;
+  using file = await Deno.open(path, options);
   await file.sync();
 }

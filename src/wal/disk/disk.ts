@@ -155,8 +155,7 @@ export function logBytesOf(path: string): number {
 export async function syncDirectoryAt(path: string): Promise<void> {
   const write = platform.syncNeedsWriteAccess;
   try {
-    const directory = Deno.openSync(path, { read: true, write });
-    using _directory = directory;
+    using directory = Deno.openSync(path, { read: true, write });
     await directory.sync();
   } catch (error) {
     if (!isSyncUnsupported(error) && !(write && isDirectoryUnwritable(error))) throw error;

@@ -62,14 +62,15 @@ Deno.test("serverEntry() rebuilds after a change, and falls back to the source w
     assert.equal(await entryOf("console.log(1234);", ""), "src/main.ts");
     assert.match(
       warnings.pop()!,
-      /lazyImports\(\), lazyRequire\(\), plainMembers\(\), youngClosures\(\) matched nothing/,
+      /lazyImports\(\), plainMembers\(\), youngClosures\(\) matched nothing/,
     );
     assert.equal(await entryOf('import "./missing.ts";'), "src/main.ts");
+    assert.match(warnings.pop()!, /^src\/main\.ts:1:\d+: .*Could not resolve "\.\/missing\.ts"/);
     assert.equal([...Deno.readDirSync(`${root}dist/serve`)].length, 2);
     Deno.removeSync(`${root}dist`, { recursive: true });
     Deno.writeTextFileSync(`${root}dist`, "no folder can be created here");
     assert.equal(await entryOf("console.log(1234);"), "src/main.ts");
-    assert.equal(warnings.length, 2);
+    assert.equal(warnings.length, 1);
   }));
 
 Deno.test("server_entry.ts announces a build, and removes only abandoned temporary folders", () =>

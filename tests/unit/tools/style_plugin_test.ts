@@ -11,7 +11,6 @@ Deno.test("the style plugin reports each broken rule", () => {
   const cases = {
     "one-variable": ["let a, b;", "export const a = 1, b = 2;", "for (let i = 0, n = 1;;);"],
     "no-comma-operator": ["f(), g();", "const a = (f(), 1);", "for (;; i++, j++);"],
-    "no-inlined-using": ["async function f() { using a = await g(); return a.b; }"],
     "no-nested-assignment": [
       "a = b = 1;",
       "f(a += 1);",
