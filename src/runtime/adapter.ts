@@ -20,8 +20,8 @@ export interface RuntimeAdapter {
   setKeepAlive(conn: Deno.TcpConn, seconds: number): void;
   /** The key of a served request's inner methods, which request_parts.ts uses. */
   readonly innerRequestKey: symbol;
-  /** Serves HTTP/2 on a descriptor or a TLS connection, from which nothing has been read. */
-  serveHttp2(client: number | Deno.Conn, handlers: RequestHandlers): ConnectionServer;
+  /** Serves HTTP/2 on a TLS connection from which nothing has been read. */
+  serveHttp2(conn: Deno.Conn, handlers: RequestHandlers): ConnectionServer;
   /** Closes a WebSocket's connection without waiting for the client. */
   dropWebSocket(socket: WebSocket): void;
   /** Connects the native event loop to the runtime's. Throws if it cannot. */

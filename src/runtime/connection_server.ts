@@ -1,9 +1,8 @@
 // Runs the runtime's HTTP server on one connection that has already been accepted.
 //
-// An internal function does that directly, if nothing has been read from the connection. Otherwise
-// the bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
+// An internal function does that directly for TLS, whose handshake names the protocol. Otherwise the
+// bytes are relayed to a `Deno.serve` on loopback, which answers no other client.
 import { adapter } from "./adapter.ts";
-import { connectionOf, convertsDescriptors } from "./descriptor_connection.ts";
 import { noteFallback } from "./fallbacks.ts";
 import type { ConnectionServer, RequestHandlers } from "./http_handlers.ts";
 import { isPublicOnly } from "./public_only.ts";
@@ -23,29 +22,9 @@ type ServeOnConnection = (
 ) => Deno.HttpServer;
 
 const serveOnConnection = findInternal();
+if (serveOnConnection === null) noteFallback("http2");
 
-/** Whether `serveDescriptor()` is available. */
-export const servesDescriptors: boolean = adapter !== null ||
-  serveOnConnection !== null && convertsDescriptors;
-if (!servesDescriptors) noteFallback("http2");
-
-/** Takes over the descriptor of a TCP connection from which nothing has been read. May throw. */
-export function serveDescriptor(
-  fd: number,
-  remoteAddr: Deno.Addr,
-  handlers: RequestHandlers,
-): ConnectionServer {
-  if (adapter !== null) return adapter.serveHttp2(fd, handlers);
-  const starting = connectionOf(fd, remoteAddr).then((conn) => serveConnection(conn, handlers))
-    .catch((error) => void handlers.onError(error));
-  return {
-    finished: starting.then((server) => server?.finished),
-    shutdown: () => void starting.then((server) => server?.shutdown()),
-    abort: () => void starting.then((server) => server?.abort()),
-  };
-}
-
-/** Takes over a connection from which nothing has been read. */
+/** Takes over a TLS connection from which nothing has been read. */
 export function serveConnection(
   conn: Deno.Conn<Deno.NetAddr>,
   handlers: RequestHandlers,

@@ -14,7 +14,7 @@ const CONSEQUENCES = {
   zstd: "compression takes more CPU",
   "http-requests": "reading HTTP requests takes more CPU",
   "http-responses": "building HTTP responses takes more CPU",
-  http2: "the proxy relays HTTP/2 through a loopback port",
+  http2: "the proxy relays HTTP/2 with TLS through a loopback port",
   "fetch-bodies": "streamed requests to a model server lose their Content-Length",
   "websocket-close": "a WebSocket that ignores a close stays open",
   spans: "spans are not named after their routes",

@@ -1,12 +1,10 @@
-// The runtime's internal handle of `node:net`, which sets a socket's options, or duplicates it.
+// The runtime's internal handle of `node:net`, which sets a socket's options.
 import process from "node:process";
 import { noteFallback } from "./fallbacks.ts";
 import { isPublicOnly } from "./public_only.ts";
 
 /** The results of opening and of setting an option are 0 on success. */
 interface TcpHandle {
-  /** Moves the socket into a new resource, and returns its ID. */
-  takeStream?(): number;
   openFromRid(resource: number): number;
   setKeepAlive(isOn: boolean, seconds: number): number;
   close(): void;

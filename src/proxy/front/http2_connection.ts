@@ -3,8 +3,8 @@
 // `node:http2` is no alternative: in Deno 2.9 it takes nearly twice the CPU and three times the
 // memory, and large responses can crash the process.
 //
-// Unlike our HTTP/1 server, it does not answer `Expect: 100-continue`. Without TLS and the native event
-// loop, a connection takes four file descriptors.
+// Unlike our HTTP/1 server, it does not answer `Expect: 100-continue`. Without TLS, a connection
+// is relayed, and takes four file descriptors.
 import { CONNECTION_SWEEP_MS, HTTP_STALL_MS_MAX } from "../../limits.ts";
 import type { ConnectionServer, RequestHandlers } from "../../runtime/http_handlers.ts";
 import { callInMicrotask } from "../../runtime/microtask_call.ts";

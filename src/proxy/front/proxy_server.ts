@@ -13,15 +13,9 @@ import {
 } from "../../limits.ts";
 import { failureText } from "../../process/thread_failure.ts";
 import { telemetry } from "../../runtime/active_span.ts";
-import {
-  serveConnection,
-  serveDescriptor,
-  serveRelayed,
-  servesDescriptors,
-} from "../../runtime/connection_server.ts";
+import { serveConnection, serveRelayed } from "../../runtime/connection_server.ts";
 import type { ConnectionServer, RequestHandlers } from "../../runtime/http_handlers.ts";
 import { IdMap } from "../../runtime/id_map.ts";
-import { NativeSocket } from "../../runtime/io/native_socket.ts";
 import { closeQuietly } from "../../runtime/quiet_close.ts";
 import { noteRuntimeWork } from "../../runtime/runtime_work.ts";
 import { everySecond } from "../../runtime/second_timer.ts";
@@ -51,7 +45,6 @@ const POOLED_BYTES_MAX = 4 * 2 ** 20;
 /** While file descriptors are short, a connection may be idle for this long. */
 const SHORTAGE_MS = HTTP_RETIRED_SWEEPS_MAX * CONNECTION_SWEEP_MS;
 const HTTP2_PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-const HTTP2_METHOD = Buffer.from("PRI ");
 
 /** What answers the requests that the server receives. */
 interface Service {
@@ -174,14 +167,7 @@ export class ProxyServer implements ConnectionHost, ListenerUser {
   onClient(socket: Socket, remoteAddr: Deno.Addr, origin: ListenerOrigin): void {
     const connection = new Http1Connection(this, socket, remoteAddr, origin);
     this.#add(connection);
-    if (!servesDescriptors || !(socket instanceof NativeSocket)) return connection.read();
-    // Once the preface has been read, HTTP/2 needs a relay, which takes half as much CPU again.
-    socket.startsWith(HTTP2_METHOD).then((isHttp2) => {
-      const fd = isHttp2 ? socket.giveUp() : -1;
-      if (fd < 0) return connection.read();
-      connection.close();
-      this.#openHttp2(socket, remoteAddr, (handlers) => serveDescriptor(fd, remoteAddr, handlers));
-    }, () => connection.close());
+    connection.read();
   }
 
   onTlsClient(conn: Deno.TlsConn, origin: ListenerOrigin): void {

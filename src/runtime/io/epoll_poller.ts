@@ -12,7 +12,6 @@ import {
 } from "../libc.ts";
 import {
   EPOLL_CTL_ADD,
-  EPOLL_CTL_DEL,
   EPOLL_CTL_MOD,
   epollControl,
   EPOLLERR,
@@ -86,8 +85,7 @@ export class EpollPoller implements Poller {
   }
 
   /** Forgets the socket. Closing its descriptor removes it from the epoll instance. */
-  remove(socket: PolledSocket, staysOpen: boolean = false): void {
-    if (staysOpen) epollControl(this.#libc, this.#fd, EPOLL_CTL_DEL, socket.fd, 0);
+  remove(socket: PolledSocket): void {
     this.#entries[socket.fd] = null;
   }
 

@@ -3,16 +3,14 @@
 // An operation settles only after the kernel has finished with its buffers, and the descriptor is
 // closed only when no operation is in flight. So neither a buffer nor a descriptor number can be
 // reused while the kernel refers to it.
-import { EAGAIN, ECANCELED, errno, type Libc, MSG_NOSIGNAL, systemError } from "../libc.ts";
+import { ECANCELED, type Libc, MSG_NOSIGNAL, systemError } from "../libc.ts";
 import type { InputHandler, Socket } from "../socket.ts";
 import type { CompletedSocket, Completions } from "./completions.ts";
-import { type Buffers, type PolledSocket, type Poller, READINESS } from "./poller.ts";
+import { type Buffers, type PolledSocket, type Poller } from "./poller.ts";
 
 const SHUT_RD = 0;
 const SHUT_WR = 1, SHUT_RDWR = 2;
 const POLLIN = 1;
-const MSG_PEEK = 2;
-const peeked = new Uint8Array(new ArrayBuffer(16));
 
 /** What a socket needs from its loop. */
 export interface SocketLoop {
@@ -99,27 +97,6 @@ export class NativeSocket implements Socket, PolledSocket, CompletedSocket {
 
   isReadable(): boolean {
     return this.#loop.libc.poll(Int32Array.of(this.fd, POLLIN), 1, 0) > 0;
-  }
-
-  /** Waits for input, and compares what has arrived with a short prefix. Consumes nothing. */
-  async startsWith(prefix: Uint8Array): Promise<boolean> {
-    while (!this.#isClosed) {
-      const count = this.#loop.libc.recv(this.fd, peeked, prefix.length, MSG_PEEK);
-      this.mayHaveInput = count >= 0 || errno() !== EAGAIN;
-      if (this.mayHaveInput) {
-        return count === prefix.length && prefix.every((byte, i) => byte === peeked[i]);
-      }
-      await this.read(READINESS);
-    }
-    return false;
-  }
-
-  /** Returns the open descriptor, or −1 after a close. No operation may be in flight. */
-  giveUp(): number {
-    if (this.#isClosed) return -1;
-    this.#isClosed = true;
-    this.#loop.poller.remove(this, true);
-    return this.fd;
   }
 
   finishRead(result: number): void {

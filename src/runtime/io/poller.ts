@@ -31,8 +31,8 @@ export interface Poller {
   isWatchedReady: boolean;
 
   add(socket: PolledSocket): void;
-  /** Call before closing the descriptor or passing it on, with nothing in flight. */
-  remove(socket: PolledSocket, staysOpen?: boolean): void;
+  /** Call before closing the descriptor, with nothing in flight. */
+  remove(socket: PolledSocket): void;
   startRead(socket: PolledSocket): void;
   startWrite(socket: PolledSocket): void;
   /** Makes one `poll()` return when `fd` becomes readable. All calls must pass the same `fd`. */

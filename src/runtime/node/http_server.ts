@@ -27,15 +27,9 @@ export function serve(
   return server;
 }
 
-/** Serves HTTP/2 on a descriptor or after a TLS handshake. Nothing must have been read. */
-export function serveHttp2(
-  client: number | Deno.Conn,
-  handlers: RequestHandlers,
-): ConnectionServer {
-  const socket = typeof client === "number"
-    ? new net.Socket({ fd: client, readable: true, writable: true })
-    : (client as unknown as TlsConn).socket;
-  return new Http2Session(socket, handlers);
+/** Serves HTTP/2 after a TLS handshake. Nothing must have been read. */
+export function serveHttp2(conn: Deno.Conn, handlers: RequestHandlers): ConnectionServer {
+  return new Http2Session((conn as unknown as TlsConn).socket, handlers);
 }
 
 class HttpServer {
