@@ -1,6 +1,6 @@
 // The version of this build. Between releases it ends in `-dev`. package.json repeats it for npm.
 
-export const VERSION = "0.13.0";
+export const VERSION = "0.14.0-dev";
 
 /** The default of `--redis-version`. Client libraries choose their commands by it. */
 export const REDIS_VERSION = "8.4.0";

@@ -171,7 +171,6 @@ export class Node implements StateActions {
     this.format = new FormatGuard({
       ...parts,
       isPrimary: () => member.role === "primary",
-      isCaughtUp: () => member.isCaughtUp,
       install: (formatLevel) => this.#installCatalog({ users: [], scripts: [], formatLevel }),
       flush: () => sender.flush(),
     });

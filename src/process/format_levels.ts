@@ -7,9 +7,9 @@
 /** The level of a log or a backup that names none. */
 export const FIRST_FORMAT_LEVEL = 1;
 /** The only earlier release whose nodes may share a cluster with this one's. */
-export const PREVIOUS_RELEASE = "0.12.0";
+export const PREVIOUS_RELEASE = "0.13.0";
 /** The highest level of that release, which no release before it supports. */
-export const PREVIOUS_FORMAT_LEVEL = 7;
+export const PREVIOUS_FORMAT_LEVEL = 8;
 /** From this level on, a cluster has tables as files, which an earlier release would delete from JetStream. */
 export const TABLES_LEVEL = 8;
 export const LATEST_FORMAT_LEVEL: number = TABLES_LEVEL;

@@ -99,8 +99,7 @@ async function saveGroup(
   const [unconverted] = tables.unconverted;
   if (unconverted !== undefined) {
     throw new Error(
-      `the table '${unconverted}' has not been turned into files: try again once it has, or back up ` +
-        "an earlier release with its own mayfly",
+      `the table '${unconverted}' has not been turned into files: try again once it has`,
     );
   }
   for (const named of tables.files) {

@@ -38,7 +38,7 @@ async function groupLines(
   return [...lines, ...await tableLines(topology, group)];
 }
 
-/** A group without a primary, or of an earlier release, shows none. */
+/** A group whose primary does not answer shows none. */
 async function tableLines(topology: Topology, group: number): Promise<string[]> {
   if (!topology.hasPrimary(group)) return [];
   const tables = await askOnce(topology.primaryOf(group), ["CLUSTER", "TABLES"], INFO_MS_MAX).catch(

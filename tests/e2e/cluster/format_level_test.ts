@@ -11,7 +11,7 @@ import { extractCommit, needsCommit } from "../../support/servers/released_sourc
 import { runMayfly, type RunningServer } from "../../support/servers/server.ts";
 import { runHere, type ToolRun } from "../../support/servers/tool_run.ts";
 
-const RELEASE_0_11_0 = "71365925";
+const RELEASE_0_12_0 = "8a1f8a7a";
 
 /** Creates the indexes with the numbers `[from, end)`, and returns the distinct replies. */
 async function createIndexes(node: RunningServer, from: number, end: number): Promise<string> {
@@ -36,11 +36,11 @@ async function addPrimary(group: NodeGroup, ...flags: string[]): Promise<Running
   return await group.primary([await group.add(...flags)]);
 }
 
-Deno.test("a node refuses to join a cluster of 0.11.0, which goes on unchanged", {
-  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_11_0)),
+Deno.test("a node refuses to join a cluster of 0.12.0, which goes on unchanged", {
+  ...needsAll(needs("nats-server"), needsCommit(RELEASE_0_12_0)),
 }, async () => {
   await using group = await NodeGroup.start();
-  group.mainPath = extractCommit(RELEASE_0_11_0, group.nats.directory);
+  group.mainPath = extractCommit(RELEASE_0_12_0, group.nats.directory);
   const groupTwo = ["--cluster-group", "2"];
   const [first, second] = await Promise.all([addPrimary(group), addPrimary(group, ...groupTwo)]);
   assert.equal(await ask(first, "SET", "k", "v"), "+OK");
@@ -51,10 +51,10 @@ Deno.test("a node refuses to join a cluster of 0.11.0, which goes on unchanged",
   for (const more of [[], groupTwo]) {
     const { code, stderr } = await runMayfly(["serve", ...flags, "--cluster", group.urls, ...more]);
     assert.equal(code, 1, stderr);
-    assert.ok(stderr.includes(`:${second.port} runs a release older than 0.12.0. Upgrade`), stderr);
+    assert.ok(stderr.includes(`:${second.port} runs a release older than 0.13.0. Upgrade`), stderr);
   }
   const again = await addPrimary(group);
-  await untilLevel(again, 6);
+  await untilLevel(again, 7);
   assert.equal(await ask(again, "GET", "k"), "v");
 });
 

@@ -1,9 +1,9 @@
 // suite: long
 // A cluster of the previous release is upgraded node by node.
 import assert from "node:assert/strict";
-import { PREVIOUS_FORMAT_LEVEL, TABLES_LEVEL } from "../../../src/process/format_levels.ts";
+import { PREVIOUS_FORMAT_LEVEL } from "../../../src/process/format_levels.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
-import { BY_ID, nightFile, nightOf, table } from "../../support/data/versioned_tables.ts";
+import { BY_ID, nightFile, table } from "../../support/data/versioned_tables.ts";
 import { needs, needsAll } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -14,9 +14,8 @@ import {
   PREVIOUS_COMMIT,
 } from "../../support/servers/released_source.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
-import { runMayfly, type RunningServer, startServer } from "../../support/servers/server.ts";
+import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { restoreStreams } from "../../support/servers/stream_archive.ts";
-import { runHere } from "../../support/servers/tool_run.ts";
 import { UpgradeLoad } from "../../support/servers/upgrade_load.ts";
 
 const RELEASE_0_11_0 = "71365925";
@@ -114,7 +113,7 @@ Deno.test(
   },
 );
 
-Deno.test("a cluster at level 6 is upgraded under load, and can go back", NEEDS, async () => {
+Deno.test("a cluster at level 7 is upgraded under load, and can go back", NEEDS, async () => {
   await using cluster = await NodeGroup.start();
   await restoreStreams(cluster.urls, `${ROOT}tests/fixtures/release-0.10.0-jetstream.json.gz`);
   const released = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
@@ -128,7 +127,7 @@ Deno.test("a cluster at level 6 is upgraded under load, and can go back", NEEDS,
   for (const [group, [primary, replica]] of pairs.entries()) {
     cluster.mainPath = null;
     const upgraded = await cluster.add(...flagsOf(group));
-    await untilLevel(upgraded, 6);
+    await untilLevel(upgraded, 7);
     await load.progress(40);
     // An upgraded primary raises the level, with a replica of the previous release behind it.
     await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
@@ -155,53 +154,6 @@ Deno.test("a cluster at level 6 is upgraded under load, and can go back", NEEDS,
   );
   await load.check(back[0]);
 });
-
-Deno.test(
-  "tables wait for the last upgrade, and their level then keeps older nodes out",
-  NEEDS,
-  async () => {
-    await using cluster = await NodeGroup.start();
-    using folder = new DataDirectory();
-    const released = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
-    const setFormat = (node: RunningServer): ReturnType<typeof runHere> =>
-      runHere("cluster", "set-format", `${TABLES_LEVEL}`, "-p", `${node.port}`);
-    cluster.mainPath = released;
-    const old = await cluster.primary([await cluster.add()]);
-    assert.equal(await ask(old, "SET", "kept", "1"), "+OK");
-    cluster.mainPath = null;
-    const upgraded = await cluster.add();
-    await untilReply(upgraded, /^\+OK$|send CLUSTER FAILOVER to a replica/, "CLUSTER", "FAILOVER");
-    await cluster.primary([upgraded]);
-    assert.match((await setFormat(upgraded)).error, new RegExp(`newer release on .*:${old.port}`));
-    await cluster.stop(old);
-    await untilLevel(upgraded, PREVIOUS_FORMAT_LEVEL);
-    const load = ["load", "users", nightFile(folder, 1, 500), ...BY_ID];
-    assert.match(await table(1, upgraded, ...load), /set-format 8/);
-    assert.equal((await setFormat(upgraded)).error, "");
-    await table(0, upgraded, ...load);
-    assert.equal(await nightOf(upgraded, 500), 1);
-
-    // The older release can neither join the group, nor get its slots.
-    const flags = ["--port", "0", "--http-port", "0", "--workers", "1", "--cluster", cluster.urls];
-    const joined = await runMayfly(["serve", ...flags, "--data-dir", `${folder.path}/old`], {
-      mainPath: released,
-    });
-    assert.deepEqual([joined.code, /format level 8, which needs/.test(joined.stderr)], [1, true]);
-    cluster.mainPath = released;
-    const second = await cluster.primary([await cluster.add("--cluster-group", "2")]);
-    await untilReply(upgraded, new RegExp(`:${second.port}`), "CLUSTER", "NODES");
-    const refusal = await ask(upgraded, "CLUSTER", "GIVE", "2", "0-99");
-    assert.match(`${refusal}`, new RegExp(`level 8 needs a newer release on .*:${second.port}`));
-
-    // The way back leads through an export.
-    await table(0, upgraded, "drop", "users");
-    const file = `${folder.path}/all.rdb`;
-    assert.equal((await runHere("export", file, "-p", `${upgraded.port}`)).error, "");
-    const back = await cluster.primary([await cluster.add("--cluster-name", "back")]);
-    assert.equal((await runHere("import", file, "-p", `${back.port}`)).error, "");
-    assert.deepEqual(await ask(back, "KEYS", "*"), ["kept"]);
-  },
-);
 
 Deno.test("a server goes back to 0.11.0 once its tables are dropped", {
   ...needsCommit(RELEASE_0_11_0),

@@ -10,7 +10,6 @@ import {
   nightOf,
   table,
   tableFilesIn,
-  tableKeys,
 } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
@@ -148,7 +147,7 @@ Deno.test(
 );
 
 Deno.test(
-  "an import puts no table into a cluster below its level",
+  "a cluster from a backup of 0.4.0 takes tables",
   needs("nats-server"),
   async () => {
     using folder = new DataDirectory();
@@ -156,13 +155,9 @@ Deno.test(
     await using cluster = await NodeGroup.start();
     await using source = await startServer();
     await load(source, folder, 1);
-    await ask(source, "SET", "plain", "1");
     copyFixture("backup-0.4.0", backup.path);
     const target = await cluster.primary([await cluster.add("--data-dir", backup.path)]);
     const address = `redis://127.0.0.1:${source.port}`;
-    assert.match(await imports(1, target, address), /tables need the format level 8.*set-format 8/);
-    assert.deepEqual([await tableKeys(target), await ask(target, "GET", "plain")], [[], "1"]);
-    assert.equal((await run(target, "cluster", "set-format", "8")).error, "");
     await imports(0, target, address);
     await expectWhole(target, 1);
   },

@@ -5,23 +5,16 @@ import { TABLES_LEVEL } from "../../../src/process/format_levels.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { expectNight, untilNoStrings } from "../../support/data/stored_tables.ts";
 import { nightOf, statesOf, table } from "../../support/data/versioned_tables.ts";
-import { needs, needsAll } from "../../support/needs.ts";
+import { needs } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
-import {
-  extractCommit,
-  needsCommit,
-  PREVIOUS_COMMIT,
-} from "../../support/servers/released_source.ts";
 import { ROOT } from "../../support/servers/serve_task.ts";
-import { runMayfly, type RunningServer } from "../../support/servers/server.ts";
+import type { RunningServer } from "../../support/servers/server.ts";
 import { readStreams, restoreStreams } from "../../support/servers/stream_archive.ts";
-import { giveSlots, loadOf, untilFiles } from "../../support/servers/table_cluster.ts";
-import { runHere } from "../../support/servers/tool_run.ts";
+import { loadOf, untilFiles } from "../../support/servers/table_cluster.ts";
 
 const NATS = needs("nats-server");
-const RELEASE = needsAll(NATS, needsCommit(PREVIOUS_COMMIT));
 const ROWS = 600;
 
 function untilLevel(node: RunningServer, level: number): Promise<unknown> {
@@ -98,75 +91,5 @@ Deno.test(
       const messages = (await readStreams(cluster.urls)).flatMap((stream) => stream.messages);
       return !messages.some((it) => it !== null && atob(it.data).includes("589/1"));
     });
-  },
-);
-
-Deno.test(
-  "a node does not join 0.12.0 if its group has pages, and changes nothing",
-  RELEASE,
-  async () => {
-    using folder = new DataDirectory();
-    await using cluster = await NodeGroup.start();
-    const mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
-    cluster.mainPath = mainPath;
-    const [first, second] = await startGroups(cluster);
-    await giveSlots(cluster, first, 2, "0-8191");
-    assert.equal(
-      (await runMayfly(["table", ...loadOf(folder, 1, 5000), "-p", `${first.port}`], { mainPath }))
-        .code,
-      0,
-    );
-    await cluster.stop(second);
-    const flags = ["--port", "0", "--http-port", "0", "--workers", "1", "--cluster", cluster.urls];
-    for (const group of ["1", "2"]) {
-      const own = ["--data-dir", `${folder.path}/${group}`, "--cluster-group", group];
-      const { code, stderr } = await runMayfly(["serve", ...flags, ...own]);
-      assert.equal(code, 1, stderr);
-      assert.match(
-        stderr,
-        new RegExp(`tables of 0.12.0, which still runs on .*:${first.port}. Stop all nodes`),
-      );
-    }
-    await cluster.primary([await cluster.add("--cluster-group", "2")]);
-    assert.equal(await nightOf(first, 5000), 1);
-    await untilLevel(first, TABLES_LEVEL - 1);
-  },
-);
-
-Deno.test(
-  "a table that 0.12.0 loads during a rolling upgrade waits for the level",
-  RELEASE,
-  async () => {
-    using folder = new DataDirectory();
-    await using cluster = await NodeGroup.start();
-    const mainPath = extractCommit(PREVIOUS_COMMIT, cluster.nats.directory);
-    cluster.mainPath = mainPath;
-    const old = await cluster.primary([await cluster.add()]);
-    cluster.mainPath = null;
-    const upgraded = await cluster.add();
-    assert.match(await table(1, old, ...loadOf(folder, 1, ROWS)), /use the mayfly of its release/);
-    assert.equal(
-      (await runMayfly(["table", ...loadOf(folder, 1, ROWS), "-p", `${old.port}`], { mainPath }))
-        .code,
-      0,
-    );
-    await untilReply(upgraded, /^night,1,/, "TABLE.GET", "users", "IDS", "1");
-    await cluster.stop(old);
-    await cluster.primary();
-    await assert.rejects(nightOf(upgraded, ROWS), /set-format 8/);
-    const backup = await runHere(
-      "cluster",
-      "backup",
-      `${folder.path}/backup`,
-      "-p",
-      `${upgraded.port}`,
-    );
-    assert.match(backup.error, /'users' has not been turned into files/);
-    assert.equal(
-      (await runHere("cluster", "set-format", `${TABLES_LEVEL}`, "-p", `${upgraded.port}`)).error,
-      "",
-    );
-    await untilReply(upgraded, /^night,1,/, "TABLE.GET", "users", "IDS", "1");
-    await untilNoStrings(upgraded);
   },
 );

@@ -3,8 +3,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { type Need, needs, needsAll, needsPlatform } from "../needs.ts";
 import { ROOT } from "./serve_task.ts";
 
-/** The release from which a cluster can be upgraded node by node: 0.12.0, which keeps tables in strings. */
-export const PREVIOUS_COMMIT = "8a1f8a7a";
+/** The release from which a cluster can be upgraded node by node: 0.13.0. */
+export const PREVIOUS_COMMIT = "afd0eb95";
 
 /** Requires a commit, which a shallow clone or an archive lacks. */
 export function needsCommit(commit: string): Need {

@@ -20,6 +20,13 @@ async function untilPrimary(node: LocalNode): Promise<LocalNode> {
   return node;
 }
 
+/** Makes the node hear a peer that it accepts, but that lacks the latest level. */
+function hearOlderPeer({ node }: LocalNode, group: number, more: Partial<Heartbeat> = {}): void {
+  // No such peer is accepted while the previous release has the latest level.
+  node.format.accepts = (): boolean => true;
+  node.onHeartbeat({ ...OLD_NODE, formatLevelMax: LATEST_FORMAT_LEVEL - 1, ...more }, group);
+}
+
 Deno.test("a starting node refuses an outdated peer, and neither leads nor serves", async () => {
   await using cluster = new LocalCluster();
   const reasons: string[] = [];
@@ -64,9 +71,8 @@ Deno.test("slots go to no group that has a node below their level", async () => 
   await using cluster = new LocalCluster();
   const first = await untilPrimary(cluster.add(1));
   const { node } = first;
-  const previous = { ...OLD_NODE, formatLevelMax: PREVIOUS_FORMAT_LEVEL };
   assert.equal(await node.slots.offer([[0, 99]], 2), null);
-  node.onHeartbeat(previous, 2);
+  hearOlderPeer(first, 2);
   assert.match((await node.slots.offer([[100, 199]], 2))!, /release on 10\.0\.0\.9:7001/);
 
   // The first offer is already logged, and waits until the older node has left.
@@ -78,21 +84,20 @@ Deno.test("slots go to no group that has a node below their level", async () => 
     return refusalToSend(group);
   };
   await until("the migration has been tried twice", () => refusalCount >= 2);
-  assert.equal(second.clusterState.formatLevel, PREVIOUS_FORMAT_LEVEL);
-  node.onHeartbeat({ ...previous, condition: "gone" }, 2);
+  assert.equal(second.node.slots.slotsByGroup.has(2), false);
+  hearOlderPeer(first, 2, { condition: "gone" });
   await first.give([[0, 99]], second);
   assert.equal(second.clusterState.formatLevel, LATEST_FORMAT_LEVEL);
 });
 
 Deno.test("the level rises only while no node lacks it, and never falls", async () => {
   await using cluster = new LocalCluster();
-  const { node, clusterState } = await untilPrimary(cluster.add(1));
-  const previous = { ...OLD_NODE, formatLevelMax: PREVIOUS_FORMAT_LEVEL };
-  clusterState.formatLevel = PREVIOUS_FORMAT_LEVEL;
-  node.onHeartbeat(previous, 3);
-  assert.match((await node.format.raise(PREVIOUS_FORMAT_LEVEL + 1))!, /release on .*10\.0\.0\.9:/);
-  node.onHeartbeat({ ...previous, condition: "gone" }, 3);
+  const primary = await untilPrimary(cluster.add(1));
+  const { node, clusterState } = primary;
   clusterState.formatLevel = LATEST_FORMAT_LEVEL - 1;
+  hearOlderPeer(primary, 3);
+  assert.match((await node.format.raise(LATEST_FORMAT_LEVEL))!, /release on .*10\.0\.0\.9:/);
+  hearOlderPeer(primary, 3, { condition: "gone" });
   assert.equal(await node.format.raise(LATEST_FORMAT_LEVEL), null);
   assert.equal(clusterState.formatLevel, LATEST_FORMAT_LEVEL);
   assert.match((await node.format.raise(LATEST_FORMAT_LEVEL - 1))!, /cannot be lowered/);
