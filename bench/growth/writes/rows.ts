@@ -327,7 +327,7 @@ export const DATASETS: readonly Dataset[] = [{
       // Redis frees the keys in another thread.
       `${SECOND_DATABASE}; FLUSHDB ASYNC`,
       "FLUSHALL ASYNC",
-      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID} 1`,
+      `TABLE.DROP t; ${LOADING}; TABLE.LOAD RENEW t ${VERSION_ID} 1 reading 0`,
     ]),
     ...rows("N", "edits", [
       `${SECOND_DATABASE}; FLUSHDB SYNC`,

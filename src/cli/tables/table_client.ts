@@ -59,8 +59,6 @@ export interface TableInfo {
   readonly last_whole_load: number | null;
 }
 
-export const NEEDS_FILES =
-  "the server does not keep this table in files: use the mayfly of its release, or upgrade it";
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class TableClient implements Disposable {
@@ -90,10 +88,8 @@ export class TableClient implements Disposable {
         );
       }
       if (!(cause instanceof ErrorReply && cause.reason.startsWith("ERR "))) throw cause;
-      // Release 0.12.0 has no updates.
-      if (cause.reason.startsWith("ERR wrong number of arguments")) throw new Error(NEEDS_FILES);
       const reason = cause.reason.startsWith("ERR unknown command")
-        ? `${target.ownerOf(key).name} has no ${command[0]}: a table needs mayfly 0.12.0 or later`
+        ? `${target.ownerOf(key).name} has no ${command[0]}: tables need a mayfly server`
         : cause.reason.slice("ERR ".length);
       throw new TableError(reason);
     }

@@ -1,5 +1,4 @@
 // `mayfly table load`: checks a file, stores it as a new version, and switches to it.
-import { hasFiles } from "../../tables/manifest.ts";
 import { randomId } from "../../tables/table_keys.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
@@ -13,7 +12,7 @@ import type { LiveOptions } from "./live_options.ts";
 import { LoadClaim } from "./load_claim.ts";
 import { withServedTypes } from "./served_types.ts";
 import { findServed } from "./served_version.ts";
-import { NEEDS_FILES, TableClient } from "./table_client.ts";
+import { TableClient } from "./table_client.ts";
 import { typedColumns } from "./typed_columns.ts";
 import { checkVersion, type StoreOptions, storeVersion } from "./version_storing.ts";
 
@@ -37,7 +36,6 @@ export async function loadTable(
   await using claim = new LoadClaim(client, name, randomId());
   await claim.take();
   const manifest = await client.manifest(name);
-  if (!hasFiles(manifest)) throw new Error(NEEDS_FILES);
   const served = await findServed(claim, manifest);
   // `--force` does not ask for other types, because a job may pass it every night.
   const former = options.allow?.includes("types") ? undefined : served?.schema;

@@ -104,13 +104,12 @@ async function switchAll(
 
 function describeLoad(table: TableInfo): string {
   const { load_percent: percent, load_phase: phase, load_idle_seconds: idleS } = table;
-  const details = phase ? `, ${phase}, last progress ${timeText(idleS!)} ago` : "";
-  return `a load is running (${percent} %${details})`;
+  return `a load is running (${percent} %, ${phase}, last progress ${timeText(idleS!)} ago)`;
 }
 
 function describeTable(table: TableInfo): string[] {
   const { name, served, max_age_seconds: maxAge, loading, abandoned, versions } = table;
-  const whole = table.last_whole_load ?? null;
+  const whole = table.last_whole_load;
   const facts = [
     served === null ? "no version is served" : `version ${served} is served`,
     ...whole === null || whole === served ? [] : [`the last whole load is version ${whole}`],
@@ -138,7 +137,7 @@ function describeVersion(info: VersionInfo): string[] {
     ...info.rewrite_pending ? ["a rewrite without its erased rows is pending"] : [],
   ];
   return [
-    `  version ${version}: ${facts.filter(Boolean).join(", ")}`,
+    `  version ${version}: ${facts.join(", ")}`,
     ...lines.map((line) => `    ${line}`),
   ];
 }

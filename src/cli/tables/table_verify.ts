@@ -2,7 +2,7 @@
 import { compareBytes } from "../../bytes/piecewise_bytes.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { counted } from "../../config/counted.ts";
-import { hasFiles, hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
+import { hasSameVersions, type Manifest, type Version } from "../../tables/manifest.ts";
 import { type Directory } from "../../tables/page_directory.ts";
 import { PageScheme } from "../../tables/page_format.ts";
 import { type Cell, isNullCell, type RowLayout } from "../../tables/row_layout.ts";
@@ -18,7 +18,7 @@ import { SkippedKeys } from "../transfer/skipped_keys.ts";
 import { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { EncodedVersion } from "./encoded_version.ts";
 import { describeHiddenRows } from "./hidden_rows.ts";
-import { completed, NEEDS_FILES, type ServerOptions, TableClient } from "./table_client.ts";
+import { completed, type ServerOptions, TableClient } from "./table_client.ts";
 import { withServedTypes } from "./served_types.ts";
 import { type TypedColumns, typedColumns } from "./typed_columns.ts";
 import { openVersionFile } from "./version_file.ts";
@@ -83,7 +83,6 @@ async function verifyVersion(
     const missing = options.version === undefined ? "served version" : `version ${options.version}`;
     throw new Error(`the table '${name}' has no ${missing}`);
   }
-  if (!hasFiles(manifest)) throw new Error(NEEDS_FILES);
   const pages = await openFile(client, name, stored);
   const { schema, seed, directory } = pages;
   const [key, columns] = [schema.keys, schema.columns].map((all) => all.map((it) => it.name));

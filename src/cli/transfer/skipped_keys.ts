@@ -9,11 +9,9 @@ const REASONS_MAX = 100;
 export class SkippedKeys {
   count = 0;
   onNewReason: (reason: string, key: string) => void = () => {};
-  onKey: (key: string) => void = () => {};
   readonly #reasons = new Map<string, { count: number; readonly keys: string[] }>();
 
   add(reason: string, key: string, database = 0): void {
-    this.onKey(key);
     if (key.length > NAME_LENGTH_MAX) key = `${key.slice(0, NAME_LENGTH_MAX)}...`;
     reason = reason.replace(/, with args beginning with.*/s, "");
     if (database !== 0) reason += ` (database ${database})`;

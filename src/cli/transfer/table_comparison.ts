@@ -4,27 +4,21 @@ import { TABLE_PREFIX } from "../../config/table_prefix.ts";
 import type { TableColumn } from "../../tables/schema.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { typeText } from "../../tables/value_type.ts";
-import { askOnce, type Endpoint, ErrorReply } from "../client/connection.ts";
+import type { Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { keyMatcher, openFile } from "./file_source.ts";
-import type { ImportSource } from "./import_source.ts";
+import type { ImportSource, SkippedPart } from "./import_source.ts";
 import { MISSING } from "./key_comparison.ts";
 import { LiveSource } from "./live_source.ts";
 import { ProgressLine } from "./progress_line.ts";
 import { findSourceNodes } from "./source_nodes.ts";
+import { NEEDS_SYNC } from "./table_selection.ts";
 import { type CopiedTable, TableSpool } from "./table_spool.ts";
+
+const TABLE_KEYS: string = `${TABLE_PREFIX}*`;
 
 /** A table's digest, or the reason why it has none. */
 export type TableDigest = string | TableError;
-
-/** Returns whether a server keeps its tables in files. Redis and 0.12.0 keep strings. */
-export async function keepsFiles(server: Endpoint): Promise<boolean> {
-  const reason = await askOnce(server, ["TABLE.LOAD", "RESTORE"]).then(() => "", (error) => {
-    if (error instanceof ErrorReply) return error.reason;
-    throw error;
-  });
-  return reason.includes("wrong number of arguments");
-}
 
 /** Reads the tables of an RDB file or a server, and returns the digests of those with these labels. */
 export async function readDigests(
@@ -32,8 +26,25 @@ export async function readDigests(
   database: number | null,
   labels: ReadonlySet<string>,
 ): Promise<Map<string, TableDigest>> {
+  if (typeof from === "string") {
+    const choice = { database, matches: keyMatcher(TABLE_KEYS), replaces: false };
+    return await digestsIn(openFile(from, choice, new ProgressLine(null)), labels);
+  }
+  const nodes = await findSourceNodes(from);
+  const read = async (skip: readonly SkippedPart[]): Promise<Map<string, TableDigest>> =>
+    digestsIn(await new LiveSource(nodes, { database, match: TABLE_KEYS, skip }).open(), labels);
+  // A scan comes first, because Redis would fork for a file.
+  const scanned = await read(["point-in-time"]);
+  const needsSync = scanned.values().some((it) => it instanceof Error && it.message === NEEDS_SYNC);
+  return needsSync ? await read([]) : scanned;
+}
+
+/** Closes the source. */
+async function digestsIn(
+  source: ImportSource,
+  labels: ReadonlySet<string>,
+): Promise<Map<string, TableDigest>> {
   using spool = new TableSpool();
-  const source = await openTables(from, database);
   try {
     await source.transfer((batch, number) => {
       if (batch instanceof CommandBatch) spool.takeFrom(batch, number, labels);
@@ -75,17 +86,6 @@ export function differenceOf(
   if (actual instanceof TableError) return `in the target, ${actual.message}`;
   if (actual === undefined) return `the table is ${MISSING}`;
   return actual === expected ? null : "the table's versions or rows differ";
-}
-
-async function openTables(from: Endpoint | string, database: number | null): Promise<ImportSource> {
-  const match = `${TABLE_PREFIX}*`;
-  if (typeof from === "string") {
-    const choice = { database, matches: keyMatcher(match), replaces: false };
-    return openFile(from, choice, new ProgressLine(null));
-  }
-  // Strings are scanned, because Redis would fork for a file.
-  const skip = await keepsFiles(from) ? [] : ["point-in-time"] as const;
-  return await new LiveSource(await findSourceNodes(from), { database, match, skip }).open();
 }
 
 function columnText({ name, type, length }: TableColumn): string {

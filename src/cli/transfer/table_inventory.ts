@@ -1,6 +1,6 @@
 // Notes which keys of tables a copy has, and finds the tables that it has only a part of.
 //
-// Where a table is strings, as in 0.12.0, a scan or a cluster's groups are copied at different times. A version's
+// Where a table is strings, as in Redis, a scan or a cluster's groups are copied at different times. A version's
 // keys exist before a manifest names it, and are deleted only afterwards, so a copy that has all the
 // keys that its manifest names has a whole table. A page without its schema could never be freed.
 import { grown } from "../../bytes/grown_array.ts";

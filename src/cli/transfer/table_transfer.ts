@@ -1,5 +1,4 @@
-// The tables of an import. A server that keeps files gets each table as a load, after all other keys. Any
-// other target gets its strings through the `TableGate`.
+// The tables of an import. The target gets each of them as a load, after all other keys.
 import { counted } from "../../config/counted.ts";
 import { manifestIn } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
@@ -9,21 +8,17 @@ import { TableTarget } from "../rows/table_target.ts";
 import { LoadClaim } from "../tables/load_claim.ts";
 import { TableClient } from "../tables/table_client.ts";
 import { CommandBatch } from "./command_batch.ts";
-import type { KeyChoice } from "./file_source.ts";
-import type { LargeKey, SkippedPart, StoreBatch } from "./import_source.ts";
+import type { LargeKey, SkippedPart } from "./import_source.ts";
 import { EXISTS, type ImportTally, NO_SUCH_DATABASE } from "./import_target.ts";
 import type { ProgressLine } from "./progress_line.ts";
 import { DATABASE_MAX } from "./server_source.ts";
-import { differenceOf, digestOf, keepsFiles, readDigests } from "./table_comparison.ts";
-import { TableGate } from "./table_gate.ts";
+import { differenceOf, digestOf, readDigests } from "./table_comparison.ts";
 import { restoreEach, restoreTable } from "./table_restore.ts";
 import { copyablePart, filterTableKeys, hasTableKeys } from "./table_selection.ts";
 import { labelOf, type SpooledTable, TableSpool } from "./table_spool.ts";
 
 export interface TableTransferOptions {
   readonly target: Endpoint;
-  /** Those of the target's cluster, or the single server. */
-  readonly primaries: readonly Endpoint[];
   readonly replaces: boolean;
   readonly skip: readonly SkippedPart[];
   readonly tally: ImportTally;
@@ -31,34 +26,25 @@ export interface TableTransferOptions {
 }
 
 export class TableTransfer implements Disposable {
-  readonly #gate: TableGate;
   readonly #resources: DisposableStack = new DisposableStack();
   readonly #spool: TableSpool = this.#resources.use(new TableSpool());
   /** By the database. */
   readonly #clients = new Map<number, Promise<TableClient>>();
   /** The digests of the copied tables that the target already has. */
   readonly #existing = new Map<SpooledTable, string>();
-  /** The target is asked only once a table has arrived. */
-  #keepsFiles: Promise<boolean> | undefined;
 
-  constructor(readonly options: TableTransferOptions) {
-    this.#gate = new TableGate(options.primaries, options.tally.skipped);
-  }
+  constructor(readonly options: TableTransferOptions) {}
 
   /** Returns the part of a batch that may be stored now. */
-  async filter(batch: CommandBatch | LargeKey, database: number): Promise<CommandBatch | LargeKey> {
+  filter(batch: CommandBatch | LargeKey, database: number): CommandBatch | LargeKey {
     if (!(batch instanceof CommandBatch) || !hasTableKeys(batch)) return batch;
-    const { target, skip, tally: { skipped } } = this.options;
+    const { skip, tally: { skipped } } = this.options;
     if (skip.includes("tables")) return filterTableKeys(batch, () => false);
-    const copied = copyablePart(batch, database, skipped);
-    this.#keepsFiles ??= keepsFiles(target);
-    if (await this.#keepsFiles) return this.#spool.takeFrom(copied, database);
-    return this.#gate.filter(copied, database);
+    return this.#spool.takeFrom(copyablePart(batch, database, skipped), database);
   }
 
   /** Puts the whole tables into service, and reports the others. */
-  async finish(store: StoreBatch, isSelected: KeyChoice["matches"]): Promise<void> {
-    await this.#gate.finish(store, isSelected);
+  async finish(): Promise<void> {
     await restoreEach(this.#spool, (table) => this.#restoreOrReport(table));
     await this.#compareExisting();
   }

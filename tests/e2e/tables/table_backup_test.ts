@@ -101,7 +101,19 @@ Deno.test(
         await expectRestored(target, source);
         assert.match(await imports(0, target, from, "--verify"), /1 key equal.*\n {2}1 table/);
       }
+      await ask(redis, "CONFIG", "RESETSTAT");
       await imports(0, redis, addressOf(source), "--verify");
+      assert.match(`${await ask(redis, "INFO", "stats")}`, /sync_full:0\r/, "Redis has not forked");
+    });
+
+    await test.step("an import into Redis skips and names it", async () => {
+      await using empty = await startReference();
+      assert.match(
+        await imports(1, empty, addressOf(source)),
+        /1 key stored.*\n {2}1 skipped: .*tables need a mayfly server: "users"\n/,
+      );
+      assert.deepEqual(await ask(empty, "KEYS", "*"), ["plain"]);
+      await imports(0, empty, addressOf(source), "--replace", "--skip", "tables");
     });
 
     await test.step("a scan of Redis and --follow bring it too", async () => {

@@ -75,8 +75,17 @@ Deno.test("an erasure fails while a load runs, and ends a lapsed claim", async (
   assert.match(`${await test.erase(1)}`, /^-ERR a load of the table 'users' is running/);
   test.clock.advance(CLAIM_MS + 1);
   assert.equal(await test.erase(ROWS), 0);
-  const renewal = await ask(test.server, "TABLE.LOAD", "RENEW", "users", LOAD_ID, "1");
-  assert.match(`${renewal}`, /^-ERR/);
+  const renewal = await ask(
+    test.server,
+    "TABLE.LOAD",
+    "RENEW",
+    "users",
+    LOAD_ID,
+    "1",
+    "reading",
+    "0",
+  );
+  assert.match(`${renewal}`, /^-ERR .*another load has taken it over/);
   assert.equal((await test.info()).abandoned, 0);
 });
 

@@ -223,7 +223,10 @@ Deno.test("a table comes back from an export and a backup", needsReference(), as
     await table(0, server, "verify", "users", nightFile(folder, 1, ROWS), "--version", "1");
   }
   await using redis = await startReference();
-  assert.match(await table(1, redis, ...loadOf(folder, 1)), /needs mayfly 0\.12/);
+  assert.match(
+    await table(1, redis, ...loadOf(folder, 1)),
+    /has no TABLE.LOAD: tables need a mayfly server/,
+  );
 });
 
 Deno.test("on Node.js, a table that spills is loaded and served", needsNodeRuntime(), async () => {

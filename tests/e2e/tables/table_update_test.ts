@@ -261,7 +261,8 @@ Deno.test("a write's reply changes only with the commands of other clients", asy
   await step("BEGIN");
   await step("CREATE", "100");
   const count = await step("WRITE", "0", "0", "a");
-  await step("RENEW", "50");
+  assert.match(`${await step("RENEW", "50")}`, /^-ERR (?:syntax error|wrong number)/);
+  assert.equal(await step("RENEW", "50", "writing", "0"), "+OK");
   assert.equal(await step("WRITE", "0", "1", "b"), count);
   await ask(server, "GET", "other");
   assert.equal(await step("WRITE", "0", "2", "c"), Number(count) + 1);
