@@ -158,8 +158,6 @@ export const LEX_WITH_SCORES =
 export const BAD_SCORE_RANGE = "ERR min or max is not a float";
 export const BAD_LEX_RANGE = "ERR min or max not valid string range item";
 export const NOT_SORTABLE = "ERR One or more scores can't be converted into double";
-export const SORT_KEY_MODIFIED =
-  "TRYAGAIN the key was modified repeatedly during SORT with BY or GET: nothing was stored";
 export const BAD_WEIGHT = "ERR weight value is not a float";
 export const BAD_UNIT = "ERR unsupported unit provided. please use M, KM, FT, MI";
 export const NO_POSITION = "ERR could not decode requested zset member";

@@ -1,4 +1,4 @@
-// The incremental keyspace scan behind KEYS and SCAN. It briefly locks one shard at a time.
+// The incremental keyspace scan behind KEYS and SCAN. A step briefly locks one shard at a time.
 //
 // A cursor encodes a shard number and the hash index's cursor within that shard, so any worker can
 // resume it. A key that exists for the whole scan is returned exactly once, even if the index is

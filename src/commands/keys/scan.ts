@@ -9,6 +9,7 @@ import type { NameList } from "../../keyspace/name_list.ts";
 import { KeyScan } from "./key_scan.ts";
 import { inCurrentDatabase } from "../context/current_database.ts";
 import { listedSlots } from "../context/listed_slots.ts";
+import { withAllShards } from "../context/locked_read.ts";
 import { runInTimeSlices } from "../context/turns.ts";
 import { VALUE_KINDS } from "../value_kinds.ts";
 import type { Work } from "../../runtime/pacing.ts";
@@ -25,7 +26,7 @@ const EMPTY_PAGE_WORK_MIN = 100_000;
 const SHORT_PAGE_WORK_MIN = 1_000;
 /** SCAN ends a page once its keys take this many bytes, whatever COUNT is. */
 const SCAN_BYTES_MAX = 2 ** 24;
-/** Keys that KEYS examines per step. */
+/** Keys that KEYS examines between two heartbeats of its worker. */
 const KEYS_PER_STEP = 1_000;
 export const PATTERN_TOO_LONG = `ERR pattern is longer than ${PATTERN_BYTES_MAX} bytes`;
 const CURSOR_PATTERN = /^[ \t-\r]*\+?(\d+)$/;
@@ -87,30 +88,22 @@ function* scanPage(keyScan: KeyScan, count: number): Work<Finish> {
   };
 }
 
-/** KEYS pattern. Scans in steps, so that no shard is locked for long. */
+/** KEYS pattern. Unlike SCAN, it lists the keys of one point in time. */
 function keys(c: CommandContext): void {
   const pattern = c.argBytes(1);
   if (pattern.length > PATTERN_BYTES_MAX) return c.reply.error(PATTERN_TOO_LONG);
-  const { clientOutputBytesMax } = c.services.settings;
-  const filter = {
-    pattern: matchesAll(pattern) ? null : pooledCopy(pattern, 0, pattern.length),
-    type: 0,
-    slots: listedSlots(c),
-  };
-  const { store, nowMs } = c;
-  const work = inCurrentDatabase(
-    c,
-    (database) => listKeys(new KeyScan(store, database, nowMs, filter, 0), clientOutputBytesMax),
-  );
-  runInTimeSlices(c, work);
-}
-
-function* listKeys(keyScan: KeyScan, bytesMax: number): Work<Finish> {
-  for (;; yield null) {
-    keyScan.step(KEYS_PER_STEP);
-    if (keyScan.found.usedBytes > bytesMax) return (reply) => reply.error(keysTooLarge(bytesMax));
-    if (keyScan.isOver) return (reply) => replyNames(reply, keyScan.found);
-  }
+  const bytesMax = c.services.settings.clientOutputBytesMax;
+  const filter = { pattern: matchesAll(pattern) ? null : pattern, type: 0, slots: listedSlots(c) };
+  const keyScan = new KeyScan(c.store, c.session.database, c.nowMs, filter, 0);
+  const { found } = keyScan;
+  withAllShards(c, () => {
+    while (!keyScan.isOver && found.usedBytes <= bytesMax) {
+      keyScan.step(KEYS_PER_STEP);
+      c.services.reportAlive();
+    }
+  });
+  if (found.usedBytes > bytesMax) c.reply.error(keysTooLarge(bytesMax));
+  else replyNames(c.reply, found);
 }
 
 /** Returns the record type with this name, or −1 if there is none. */

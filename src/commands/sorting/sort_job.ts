@@ -1,16 +1,15 @@
-// One SORT command as work that yields between steps. It copies the elements, looks up their
+// Sorts the copied elements of one SORT command, as work that yields between steps. It looks up their
 // weights, sorts them, and looks up the values that GET names.
 import { pooledFloats } from "../../bytes/pooled_arrays.ts";
 import { parseDouble } from "../../bytes/double_text.ts";
 import { SORTED_BYTES_MAX, SORTED_VALUES_BYTES_MIN } from "../../limits.ts";
 import { DISK_UNAVAILABLE, NOT_SORTABLE, sortTooLarge } from "../../protocol/error_replies.ts";
-import type { WaitingWork } from "../../runtime/pacing.ts";
+import type { Work } from "../../runtime/pacing.ts";
 import type { CommandContext } from "../context/context.ts";
-import { inCurrentDatabase } from "../context/current_database.ts";
 import { LookupSample } from "../context/lookup_sample.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import { sortedIndexes } from "./merge_sort.ts";
-import { SortReader, type SortSource } from "./sort_reader.ts";
+import type { SortSource } from "./sort_reader.ts";
 import type { SortRequest } from "./sort_request.ts";
 import { ValueLookup } from "./value_lookup.ts";
 import { ValueTexts } from "./value_texts.ts";
@@ -28,47 +27,32 @@ export interface Sorted {
 }
 
 export class SortJob {
-  /** The result or an error reply, once `work` has ended. */
-  result: Sorted | string = "";
-  readonly work: WaitingWork;
-  readonly reader: SortReader;
   readonly lookup: ValueLookup;
   readonly #valuesBytesMax: number;
 
-  /** Prepares the sort. If `mayWait` is false, reads of the disk cache block the thread. */
-  constructor(c: CommandContext, readonly request: SortRequest, mayWait = true) {
+  constructor(c: CommandContext, readonly request: SortRequest) {
     const { maxmemoryBytes } = c.services.settings;
     this.#valuesBytesMax = Math.min(
       SORTED_BYTES_MAX,
       Math.max(SORTED_VALUES_BYTES_MIN, maxmemoryBytes),
     );
-    this.reader = new SortReader(c, request);
     this.lookup = new ValueLookup(
       c.store,
       c.session.database,
       c.nowMs,
       c.readClock,
       c.services.diskReader,
-      mayWait && !c.isInTransaction,
       new LookupSample(c),
     );
-    this.work = mayWait
-      ? inCurrentDatabase(c, (database, isRestart) => this.#run(isRestart ? database : null))
-      : this.#run(null);
   }
 
-  /** `newDatabase` is the client's database if it has been swapped. */
-  *#run(newDatabase: number | null): WaitingWork {
-    if (newDatabase !== null) {
-      this.reader.restartIn(newDatabase);
-      this.lookup.database = newDatabase;
-    }
-    const source = yield* this.reader.read();
-    this.result = typeof source === "string" ? source : yield* this.#sort(source);
-    if (this.lookup.hasDiskStalled) this.result = DISK_UNAVAILABLE;
+  /** Returns the result, or an error reply. If a pattern names keys, all shards must stay locked. */
+  *run(source: SortSource): Work<Sorted | string> {
+    const result = yield* this.#sort(source);
+    return this.lookup.hasDiskStalled ? DISK_UNAVAILABLE : result;
   }
 
-  *#sort(source: SortSource): WaitingWork<Sorted | string> {
+  *#sort(source: SortSource): Work<Sorted | string> {
     const { elements, from, to, isAlphabetic } = source, { gets, isDescending } = this.request;
     let indexAt = (i: number) => from + i;
     if (source.isSorted) {
@@ -84,7 +68,7 @@ export class SortJob {
         const end = Math.min(count, start + LOOKUPS_PER_STEP);
         const isValid = by === null || isAlphabetic
           ? readWeights(texts, isAlphabetic, sign, weights, start, end)
-          : yield* this.#lookUpWeights(by, elements, sign, weights, start, end);
+          : this.#lookUpWeights(by, elements, sign, weights, start, end);
         if (!isValid) return NOT_SORTABLE;
       }
       const order = yield* sortedIndexes(weights, to, (a, b) => sign * texts.compareBytes(a, b));
@@ -107,12 +91,11 @@ export class SortJob {
     elements: ValueTexts,
     count: number,
     indexAt: (i: number) => number,
-  ): WaitingWork<ValueTexts | null> {
+  ): Work<ValueTexts | null> {
     const texts = new ValueTexts();
     for (let i = 0; i < count; i++) {
       for (const pattern of patterns) {
         this.lookup.add(pattern, elements, indexAt(i), texts);
-        if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(texts);
         if (texts.lengthBytes + texts.count * BYTES_PER_TEXT > this.#valuesBytesMax) return null;
         if (texts.count % LOOKUPS_PER_STEP === 0) yield null;
       }
@@ -121,19 +104,18 @@ export class SortJob {
   }
 
   /** Like `readWeights()`, for the numbers that `by` refers to. A missing one counts as 0. */
-  *#lookUpWeights(
+  #lookUpWeights(
     by: KeyPattern,
     elements: ValueTexts,
     sign: number,
     weights: Float64Array,
     start: number,
     end: number,
-  ): WaitingWork<boolean> {
+  ): boolean {
     const values = new ValueTexts();
     for (let i = start; i < end; i++) {
       values.clear();
       this.lookup.add(by, elements, i, values);
-      if (this.lookup.isOnDisk) yield* this.lookup.addFromDisk(values);
       if (!values.isAbsent(0)) weights[i] = sign * numberAt(values, 0);
       if (Number.isNaN(weights[i])) return false;
     }

@@ -1,6 +1,5 @@
-// SORT and SORT_RO. They copy and sort in time slices, and lock their key only briefly. STORE
-// writes its result atomically.
-import { TYPE_LIST, TYPE_SET, TYPE_SORTED_SET } from "../../store/store.ts";
+// SORT and SORT_RO. With STORE, or with a pattern that names keys, they lock all shards until they
+// end. Otherwise they copy their key under its lock, and sort the copy in time slices.
 import {
   CHANGE_ALL,
   defineCommands,
@@ -10,43 +9,48 @@ import {
   READ,
 } from "../define_command.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
-import { prepareInTimeSlices, runInTimeSlices } from "../context/turns.ts";
-import { replyTooLarge, SORT_KEY_MODIFIED, WRONG_TYPE } from "../../protocol/error_replies.ts";
-import { isSameKey } from "../keys/key_moves.ts";
-import { withReadLock } from "../context/locked_read.ts";
-import { createJobSaver, takeSavedJob } from "./kept_jobs.ts";
-import { lengthBytesOf, SortJob } from "./sort_job.ts";
+import { runInTimeSlices } from "../context/turns.ts";
+import { replyTooLarge } from "../../protocol/error_replies.ts";
+import { withAllShards, withReadLock } from "../context/locked_read.ts";
+import { lengthBytesOf, type Sorted, SortJob } from "./sort_job.ts";
+import { readSource } from "./sort_reader.ts";
 import { readSortRequest, type SortRequest } from "./sort_request.ts";
-import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
+import { runNow, type Work } from "../../runtime/pacing.ts";
 
 /** The number of values that each option takes, so that the key spec can skip them. */
 const SORT_OPTIONS = { BY: 1, LIMIT: 2, GET: 1, STORE: 1 };
-const SORTABLE = [TYPE_LIST, TYPE_SET, TYPE_SORTED_SET];
-/** The maximum number of restarts of `SORT key STORE key` when another client changes the key. */
-const RESTARTS_MAX = 3;
 
-/**
- * Looks up the key at argument 1. Returns false after replying with an error if its type is wrong.
- */
-function isSortable(c: CommandContext): boolean {
-  if (c.find(1) === 0 || SORTABLE.includes(c.type)) return true;
-  return c.fail(WRONG_TYPE, false);
+/** Sorts with all shards locked. Returns the result, or an error reply. */
+function sortAtomically(c: CommandContext, job: SortJob): Sorted | string {
+  return withAllShards(c, () => {
+    const source = readSource(c, job.request);
+    return typeof source === "string" ? source : runNow(job.run(source), c.services.reportAlive);
+  });
 }
 
-/** Sorts, and returns the reply. No lock is held, except those of a transaction. */
-function* sortAndReply(c: CommandContext, request: SortRequest): WaitingWork<Finish> {
-  const { runners, services: { settings } } = c, job = new SortJob(c, request);
-  try {
-    yield* job.work;
-  } finally {
-    job.reader.release();
+/** No lock may be held, except those of a transaction. */
+function sortAndReply(c: CommandContext, request: SortRequest): void {
+  const job = new SortJob(c, request);
+  const bytesMax = c.services.settings.clientOutputBytesMax;
+  if ([request.by, ...request.gets].some((pattern) => pattern?.key != null)) {
+    const sorted = sortAtomically(c, job);
+    c.runners.countLookups(job.lookup.hits, job.lookup.misses);
+    return replyWith(sorted, bytesMax)(c.reply);
   }
+  const source = withReadLock(c, () => readSource(c, request));
+  if (typeof source === "string") return c.reply.error(source);
+  runInTimeSlices(c, replyAfter(job.run(source), bytesMax));
+}
+
+function* replyAfter(work: Work<Sorted | string>, bytesMax: number): Work<Finish> {
+  return replyWith(yield* work, bytesMax);
+}
+
+function replyWith(sorted: Sorted | string, bytesMax: number): Finish {
   return (reply) => {
-    const { result, lookup } = job, bytesMax = settings.clientOutputBytesMax;
-    runners.countLookups(lookup.hits, lookup.misses);
-    if (typeof result === "string") return reply.error(result);
-    if (lengthBytesOf(result) > bytesMax) return reply.error(replyTooLarge(bytesMax));
-    const { count, texts, indexAt } = result;
+    if (typeof sorted === "string") return reply.error(sorted);
+    if (lengthBytesOf(sorted) > bytesMax) return reply.error(replyTooLarge(bytesMax));
+    const { count, texts, indexAt } = sorted;
     reply.array(count);
     for (let i = 0; i < count; i++) {
       const index = indexAt(i);
@@ -64,55 +68,34 @@ function sortReadOnly(c: CommandContext): void {
   const request = readSortRequest(c, false);
   if (request === null) return;
   if (!c.isLocked) c.needsLock = true;
-  else if (isSortable(c)) {
-    c.afterUnlock = () => runInTimeSlices(c, sortAndReply(c, request));
-  }
+  else c.afterUnlock = () => sortAndReply(c, request);
 }
 
-/** The job whose result the running SORT will store. */
-let currentJob: SortJob | null = null;
-/** How often the running SORT has read its key again, because the key had changed. */
-let restarts = 0;
-
-/** Sets `currentJob` until the next microtask, by which time the command has ended and unlocked. */
-function makeCurrent(job: SortJob, mayWatch = true): SortJob {
-  // A microtask for every job would keep all jobs of a pipeline in memory.
-  if (mayWatch) queueMicrotask(() => job.reader.release());
-  if (currentJob === null) queueMicrotask(() => currentJob = null);
-  return currentJob = job;
-}
-
-/** SORT key [BY pattern] ... [STORE destination]. Does everything except storing the result. */
+/** SORT key [BY pattern] ... [STORE destination]. Without STORE, this runs the whole command. */
 function prepareSort(c: CommandContext): boolean {
   const request = readSortRequest(c, true);
   if (request === null) return false;
-  const { storeIndex } = request, savedJob = storeIndex === 0 ? null : takeSavedJob(c);
-  if (savedJob === null && !withReadLock(c, () => isSortable(c))) return false;
-  if (storeIndex === 0) {
-    runInTimeSlices(c, sortAndReply(c, request));
-    return false;
-  }
-  const job = savedJob ?? new SortJob(c, request);
-  if (isSameKey(c, 1, storeIndex)) job.reader.watch();
-  let save: (() => void) | null = null;
-  if (!prepareInTimeSlices(c, job.work, () => save!())) {
-    save = createJobSaver(c, job);
-    return false;
-  }
-  restarts = 0;
-  c.runners.countLookups(job.lookup.hits, job.lookup.misses);
-  makeCurrent(job, job.reader.isWatching);
-  if (typeof job.result !== "string") return true;
-  return c.fail(job.result, false);
+  if (request.storeIndex === 0) sortAndReply(c, request);
+  return request.storeIndex !== 0;
 }
 
-/** Stores what `prepareSort()` has sorted. */
-function storeSorted(c: CommandContext): void {
-  const { storeIndex } = currentJob!.request;
-  if (isSameKey(c, 1, storeIndex) && !currentJob!.reader.isCurrent() && !sortAgain(c)) return;
-  const sorted = currentJob!.result;
-  if (typeof sorted === "string") return c.reply.error(sorted);
-  const { count, texts } = sorted, { list } = c;
+/** A retry sorts again, because other clients may have written meanwhile. */
+function sortAndStore(c: CommandContext): void {
+  const request = readSortRequest(c, true);
+  if (request === null) return;
+  const { hits, misses } = c;
+  const job = new SortJob(c, request);
+  const sorted = sortAtomically(c, job);
+  if (typeof sorted === "string") c.reply.error(sorted);
+  else storeSorted(c, sorted, request.storeIndex);
+  if (!c.retry.isRequested) return c.runners.countLookups(job.lookup.hits, job.lookup.misses);
+  c.hits = hits;
+  c.misses = misses;
+}
+
+function storeSorted(c: CommandContext, sorted: Sorted, storeIndex: number): void {
+  const { count, texts } = sorted;
+  const { list } = c;
   if (count > 0) {
     const expiresAtMs = c.defaultExpiry(storeIndex);
     const isStored = list.putEach(storeIndex, count, lengthBytesOf(sorted), expiresAtMs, (i) => {
@@ -128,29 +111,6 @@ function storeSorted(c: CommandContext): void {
   c.reply.integer(count);
 }
 
-/**
- * Sorts again if the key of `SORT key STORE key` has changed meanwhile, so that the change is not
- * lost. Returns false if the handler must return without a reply and will run again.
- */
-function sortAgain(c: CommandContext): boolean {
-  const { request } = currentJob!, { by, gets } = request;
-  if (restarts++ < RESTARTS_MAX) {
-    return c.retry.after(() => {
-      const job = makeCurrent(new SortJob(c, request, false));
-      job.reader.watch();
-      runNow(job.work, c.services.reportAlive);
-      return true;
-    });
-  }
-  const job = makeCurrent(new SortJob(c, request, false));
-  // BY and GET patterns read other keys, whose shards cannot be locked while this shard is.
-  const needsOthers = by?.key != null || gets.some(({ key }) => key !== null);
-  const shard = c.store.shardOf(c.key(1).hash);
-  if (needsOthers) job.result = SORT_KEY_MODIFIED;
-  else c.store.withReentrantLock(shard, () => runNow(job.work, c.services.reportAlive));
-  return true;
-}
-
 export const SORT_COMMANDS = defineCommands("generic", [
   {
     name: "sort",
@@ -162,12 +122,12 @@ export const SORT_COMMANDS = defineCommands("generic", [
       isPositionListed: false,
     }],
     kind: CHANGE_ALL,
-    flags: ["denyoom", "slow", "undeclared_keys"],
+    flags: ["denyoom", "slow", "undeclared_keys", "all_shards"],
     categories: ["set", "sortedset", "list", "dangerous"],
     complexity: "O(N+M*log(M))",
     summary: "Sort a list, set or sorted set, and optionally store the result",
     prepare: prepareSort,
-    run: storeSorted,
+    run: sortAndStore,
   },
   {
     name: "sort_ro",

@@ -1,4 +1,4 @@
-// Looks up the values of SORT's BY and GET patterns, taking the read lock for each.
+// Looks up the values of SORT's BY and GET patterns. All shards must be locked.
 import { dataViewOf, pooledBytes } from "../../bytes/pooled_arrays.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import {
@@ -9,12 +9,11 @@ import {
   record,
   type Store,
   storedBytes,
-  type StringCopy,
   TYPE_HASH,
   TYPE_STRING,
 } from "../../store/store.ts";
 import type { ValueReader } from "../../disk_cache/value_reader.ts";
-import type { WaitingWork } from "../../runtime/pacing.ts";
+import { runNow } from "../../runtime/pacing.ts";
 import type { LookupSample } from "../context/lookup_sample.ts";
 import type { KeyPattern } from "./key_pattern.ts";
 import type { ValueTexts } from "./value_texts.ts";
@@ -27,19 +26,16 @@ export class ValueLookup {
   /** Whether the disk cache has failed to deliver a value that may be intact. */
   hasDiskStalled = false;
   #hash: Hash | null = null;
-  #onDisk: DiskReference | null = null;
   #bytes = NO_BYTES;
   #view = NO_VIEW;
 
   /** `stamp` is the access stamp to record, for eviction, on the keys that are read. */
   constructor(
     readonly store: Store,
-    public database: number,
+    readonly database: number,
     readonly nowMs: number,
     readonly stamp: number,
     readonly diskReader: ValueReader | undefined,
-    /** If false, reads of the disk cache block the thread. */
-    readonly mayWait: boolean,
     readonly sample: LookupSample,
   ) {}
 
@@ -60,20 +56,11 @@ export class ValueLookup {
     this.#addValue(keyEnd, pattern.field === null ? -1 : fieldAt, fieldAt + field.length, found);
   }
 
-  /**
-   * Whether the last `add()` has found a value on disk. If so, the caller must complete the lookup
-   * with `addFromDisk()`.
-   */
-  get isOnDisk(): boolean {
-    return this.#onDisk !== null;
-  }
-
-  *addFromDisk(found: ValueTexts): WaitingWork {
-    const reference = this.#onDisk!;
-    this.#onDisk = null;
+  /** Blocks the thread until the disk cache has answered. */
+  #addFromDisk(reference: DiskReference, found: ValueTexts): void {
     if (this.hasDiskStalled) return found.addAbsent();
     const bytes = new Uint8Array(reference.lengthBytes);
-    const failure = yield* this.diskReader!.readForWork(reference, bytes, this.mayWait);
+    const failure = runNow(this.diskReader!.readForWork(reference, bytes, false));
     this.hasDiskStalled = failure?.isLost === false;
     addBytes(found, failure === null ? bytes : null);
   }
@@ -92,8 +79,7 @@ export class ValueLookup {
     const { store, database, nowMs } = this, view = this.#view;
     const hash = store.hash(view, 0, keyEnd, database);
     const key: KeyRange = { hash, database, view, start: 0, end: keyEnd, slotHint: 0 };
-    let copy: StringCopy | null = null;
-    const shard = store.lockKeyRead(hash);
+    const shard = store.shardOf(hash);
     const ref = store.find(shard, key, nowMs, this.stamp);
     if (ref === 0) this.misses++;
     else this.hits++;
@@ -112,13 +98,11 @@ export class ValueLookup {
     } else if (ref === 0 || type !== TYPE_STRING) found.addAbsent();
     else {
       const value = storedBytes(shard, ref);
-      if (value === null) copy = copyString(shard, ref);
-      else found.addPieces(value, value.lengthBytes);
+      if (value !== null) return found.addPieces(value, value.lengthBytes);
+      const copy = copyString(shard, ref);
+      if (copy.diskReference === null) addBytes(found, copy.decode());
+      else this.#addFromDisk(copy.diskReference, found);
     }
-    store.unlockRead(shard);
-    if (copy === null) return;
-    if (copy.diskReference === null) addBytes(found, copy.decode());
-    else this.#onDisk = copy.diskReference;
   }
 }
 

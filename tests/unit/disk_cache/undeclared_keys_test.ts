@@ -9,6 +9,7 @@ import { MIB, names, Server, test, valueOf } from "./disk_server.ts";
 
 const ID = Buffer.from(BigInt64Array.of(1n).buffer).toString("latin1");
 const CALL_SCRIPT = "return redis.call(unpack(ARGV))";
+const SORT = "SORT list BY k* ALPHA GET k*";
 const CALLS = [
   "GET k1",
   "MGET k1 none k0 k1",
@@ -22,7 +23,7 @@ const CALLS = [
   "GETDEL k1",
   "BITOP XOR k2 k0 k1",
   "GETLEASE k1",
-  "SORT list BY k* ALPHA GET k*",
+  SORT,
   `VECGET FP32 512 PREFIX k IDS ${ID}`,
 ];
 
@@ -85,6 +86,7 @@ test("a script gets an error if the disk does not answer, and a miss for a corru
   for (const call of CALLS) {
     assert.match(JSON.stringify(await callUndeclared(server, call)), /TRYAGAIN/, call);
   }
+  assert.match(JSON.stringify(await server.ask(...SORT.split(" "))), /TRYAGAIN/);
   server.file.before = () => {};
   assert.equal(await server.countIntact(names(2), 2048), 2);
   file[file.indexOf(valueOf("k1", 2048))] ^= 1;
@@ -96,12 +98,11 @@ test("a script gets an error if the disk does not answer, and a miss for a corru
 test("a stalled disk is a miss for plain reads and otherwise an error, and costs no key", async () => {
   const server = new Server(), stall = Promise.withResolvers<void>();
   Object.assign(server.path.engine.services.diskReader!, { checkMs: 1 });
-  await server.ask("RPUSH", "list", "1", "0");
   await server.putOnDisk(names(2), 2048);
   server.file.before = () => stall.promise;
   assert.equal(await server.ask("GET", "k1"), null);
   assert.deepEqual(await server.ask("MGET", "k0", "k1"), [null, null]);
-  for (const call of [...CALLS.slice(2, -1), "EVAL return(redis.call('get',KEYS[1])) 1 k1"]) {
+  for (const call of [...CALLS.slice(2, -2), "EVAL return(redis.call('get',KEYS[1])) 1 k1"]) {
     assert.match(JSON.stringify(await server.ask(...call.split(" "))), /^[^[]*TRYAGAIN/, call);
   }
   stall.resolve();

@@ -14,13 +14,13 @@ async function assertYields(client: EngineClient, ...command: string[]): Promise
   assert.ok(turns > 2, `${command[0]} took ${turns} turns`);
 }
 
-Deno.test("KEYS yields during a scan of many keys", async () => {
+Deno.test("SCAN yields during a scan of many keys", async () => {
   const client = new EngineClient(new EnginePath().engine);
   for (let from = 0; from < 400_000; from += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, i) => [`key:${from + i}`, "v"]);
     await client.command("MSET", ...pairs.flat());
   }
-  await assertYields(client, "KEYS", "*none*");
+  await assertYields(client, "SCAN", "0", "MATCH", "*none*", "COUNT", "400000");
 });
 
 Deno.test("BITCOUNT and BITPOS yield during a scan of a large string", async () => {

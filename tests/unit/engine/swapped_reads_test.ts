@@ -15,10 +15,7 @@ const READS: readonly (readonly string[])[] = [
   hmatrix(ROWS, ["n"]),
   hrows(ROWS, ["n"]),
   ["VECGET", "FP32", "1", "PREFIX", "vector:", "IDS", PACKED_IDS],
-  ["KEYS", "row:*"],
   ["SCAN", "0", "MATCH", "row:*", "COUNT", "100000"],
-  ["SORT", "list", "BY", "row:*->n", "GET", "vector:*"],
-  ["SORT_RO", "list", "GET", "row:*->n"],
   ["LRANGE", "long", "0", "-1"],
   ["DUMP", "long"],
   ["FT.AGGREGATE", "index", "*", "GROUPBY", "0", "REDUCE", "SUM", "1", "@n"],
@@ -35,7 +32,6 @@ async function startTables(): Promise<{ engine: Engine; reader: EngineClient; jo
         ["HSET", `row:${id}`, "n", `${table}${id}`],
         ["SET", `vector:${id}`, `${table}`.repeat(4)],
       ]),
-      ["RPUSH", "list", ...IDS],
       ["RPUSH", "long", ...numbered(`${table}:`, 20_000)],
       ["FT.CREATE", "index", "PREFIX", "1", "row:", "SCHEMA", "n", "NUMERIC"],
       ["FT.SEARCH", "index", "*"],
@@ -75,7 +71,7 @@ async function readInSteps(
 
 /** The order of a scan changes when the index is resized. */
 function textOf([name]: readonly string[], reply: Reply): string {
-  if (name !== "KEYS" && name !== "SCAN") return JSON.stringify(reply);
+  if (name !== "SCAN") return JSON.stringify(reply);
   return (plain(reply) as unknown[]).flat().toSorted().join();
 }
 
@@ -114,17 +110,6 @@ for (const words of READS) {
     assert.ok(tables.some((table) => textOf(words, table) === textOf(words, reply)));
   });
 }
-
-Deno.test("SORT STORE stores the new table's result after a swap", async () => {
-  const { engine, reader, job } = await startTables();
-  const expected = await job.command("SORT", "list", "GET", "row:*->n", "LIMIT", "1", "-1");
-  const words = ["SORT", "list", "GET", "row:*->n", "LIMIT", "1", "-1", "STORE", "list"];
-  await readInSteps(engine, reader, words, (turn) => {
-    return turn === 2 ? job.command("SWAPDB", "0", "1") : null;
-  });
-  assert.deepEqual(await reader.command("LRANGE", "list", "0", "-1"), expected);
-  assert.deepEqual(plain(await job.command("LRANGE", "list", "0", "-1")), IDS);
-});
 
 Deno.test("a search fails if the database that is swapped in lacks its index", async () => {
   const { engine, reader, job } = await startTables();
