@@ -7,6 +7,8 @@ export class LogAge {
   /** The first and the last batch with changes that no known snapshot covers. */
   #firstSequence = Infinity;
   #lastSequence = -Infinity;
+  /** The last batch with a flush. */
+  #flushSequence = -Infinity;
 
   constructor(readonly rule: SnapshotAge) {}
 
@@ -15,6 +17,7 @@ export class LogAge {
     if (payloadBytes <= recordCount * RECORD_HEADER_BYTES) return;
     this.#firstSequence = Math.min(this.#firstSequence, sequence);
     this.#lastSequence = sequence;
+    if (this.rule.hasNewFlush) this.#flushSequence = sequence;
     this.rule.noteChange(atMs);
   }
 
@@ -26,7 +29,7 @@ export class LogAge {
     if (sequence < this.#firstSequence) return;
     const hasLater = this.#lastSequence > sequence;
     this.#firstSequence = hasLater ? sequence + 1 : Infinity;
-    this.rule.cover();
+    this.rule.cover(this.#flushSequence > sequence);
     if (hasLater) this.rule.noteChange(beganAtMs);
   }
 }

@@ -5,12 +5,12 @@ import type { Recovered } from "../wal/recovery/recovery.ts";
 import type { WalState } from "../wal/wal_state.ts";
 import type { SnapshotAge } from "./snapshot_age.ts";
 
-/** `flushSequence` is that of the last record with a flush, or 0. */
+/** `flushSequences` are those of the first and the last record with a flush, if there is one. */
 export function recoverAge(
   age: SnapshotAge,
   ring: WalState,
   { segments, snapshotSequence, nextSequence }: Recovered["ok"],
-  flushSequence: number,
+  flushSequences: readonly number[],
   modifiedAtMs: (name: string) => number,
 ): void {
   const timeOf = (sequence: number): number =>
@@ -18,7 +18,8 @@ export function recoverAge(
   const firstSequence = Math.max(1, snapshotSequence);
   if (firstSequence >= nextSequence) return;
   age.noteChange(timeOf(firstSequence));
-  if (flushSequence === 0) return;
-  ring.noteFlush();
-  age.noteChange(timeOf(flushSequence));
+  for (const sequence of flushSequences) {
+    ring.noteFlush();
+    age.noteChange(timeOf(sequence));
+  }
 }

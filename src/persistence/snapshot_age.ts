@@ -8,8 +8,13 @@ import type { WalState } from "../wal/wal_state.ts";
 
 /** The rest after a snapshot, as a multiple of its duration. */
 const REST_FACTOR = 100;
-/** A flush can be undone from the WAL, which the rule therefore keeps for this long. */
-const FLUSH_KEPT_MS = 86_400_000;
+/**
+ * A flush can be undone from the WAL, which the rule therefore keeps for a day after the first flush
+ * and an hour after the latest. The bound, from the first, keeps regular flushes from renewing that.
+ */
+const FIRST_FLUSH_KEPT_MS = 86_400_000;
+const LATEST_FLUSH_KEPT_MS = 3_600_000;
+const FLUSH_KEPT_MS_MAX = 2 * FIRST_FLUSH_KEPT_MS;
 
 export class SnapshotAge {
   readonly #ring: WalState;
@@ -34,12 +39,21 @@ export class SnapshotAge {
     const ageMs = this.#settings.snapshotAgeS * 1000;
     if (changedAtMs === 0 || ageMs === 0 || ring.compactPercent === 0) return false;
     const dueAtMs = Math.max(changedAtMs + ageMs, this.#restsUntilMs);
-    return this.#clock.readWallMs() >= dueAtMs && !this.hasRecentFlush;
+    return this.#clock.readWallMs() >= dueAtMs && !this.keepsFlush;
   }
 
-  get hasRecentFlush(): boolean {
-    const flushedAtMs = this.#ring.number("flushedAtMs");
-    return flushedAtMs !== 0 && this.#clock.readWallMs() < flushedAtMs + FLUSH_KEPT_MS;
+  /** Whether the log is kept so that a flush can be undone. */
+  get keepsFlush(): boolean {
+    const firstAtMs = this.#ring.number("firstFlushedAtMs");
+    if (firstAtMs === 0) return this.hasNewFlush;
+    const latestAtMs = this.#ring.number("flushedAtMs");
+    const untilMs = Math.max(firstAtMs + FIRST_FLUSH_KEPT_MS, latestAtMs + LATEST_FLUSH_KEPT_MS);
+    return this.#clock.readWallMs() < Math.min(untilMs, firstAtMs + FLUSH_KEPT_MS_MAX);
+  }
+
+  /** Whether a flush waits for its time from `noteChange()`. */
+  get hasNewFlush(): boolean {
+    return this.#ring.number("flushedAtMs") === Infinity;
   }
 
   /**
@@ -49,11 +63,13 @@ export class SnapshotAge {
   noteChange(atMs: number = Infinity): void {
     const ring = this.#ring;
     const isFirst = ring.number("changedAtMs") === 0;
-    const isFlush = ring.number("flushedAtMs") === Infinity;
+    const isFlush = this.hasNewFlush;
     if (!isFirst && !isFlush) return;
     const pastMs = Math.min(atMs, this.#clock.readWallMs());
     if (isFirst) ring.setNumber("changedAtMs", pastMs);
-    if (isFlush) ring.setNumber("flushedAtMs", pastMs);
+    if (!isFlush) return;
+    ring.setNumber("flushedAtMs", pastMs);
+    if (ring.number("firstFlushedAtMs") === 0) ring.setNumber("firstFlushedAtMs", pastMs);
   }
 
   /** Calls `noteChange()` if the WAL has records after its last snapshot. */
@@ -62,9 +78,12 @@ export class SnapshotAge {
     if (ring.number("sequence") >= Math.max(1, ring.number("snapshotSequence"))) this.noteChange();
   }
 
-  /** Forgets the changes so far, which a snapshot covers. */
-  cover(): void {
-    this.#ring.setNumber("changedAtMs", 0);
+  /** Forgets the changes so far, which a snapshot covers. If it lacks the latest flush, that is the first. */
+  cover(lacksFlush: boolean = false): void {
+    const ring = this.#ring;
+    const flushedAtMs = ring.number("flushedAtMs");
+    ring.setNumber("changedAtMs", 0);
+    ring.setNumber("firstFlushedAtMs", lacksFlush && flushedAtMs < Infinity ? flushedAtMs : 0);
   }
 
   /** Starts the rest after a snapshot. One that has failed is not repeated within the age either. */

@@ -154,7 +154,7 @@ export class WalCompactor {
     if (isDiskShort || this.#isWalTooLarge() || this.#wasClockSetBack()) {
       if (this.#snapshot() !== null) this.#pauseSnapshots();
     } else if (this.#age.isDue && this.#space.fitsSnapshot()) {
-      this.#snapshot(() => !this.#age.hasRecentFlush);
+      this.#snapshot(() => !this.#age.keepsFlush);
     }
   }
 

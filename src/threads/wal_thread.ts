@@ -54,7 +54,7 @@ async function run(start: LogThreadStart): Promise<void> {
   const directory = new DirectoryDisk(config.dataDir, SPARE_FILES);
   const disk = new ReservingDisk(directory);
   const age = new SnapshotAge(ring, settings, clock);
-  let flushSequence = 0;
+  let flushSequences: readonly number[] = [];
   let loaded: RecoveryResult;
   try {
     const { keyBytesMax, workerCount } = config;
@@ -70,7 +70,8 @@ async function run(start: LogThreadStart): Promise<void> {
       clock,
       onProgress,
       onFlush: (sequence) => {
-        flushSequence = sequence;
+        // A flush in the snapshot has no sequence.
+        if (sequence > 0) flushSequences = [flushSequences[0] ?? sequence, sequence];
       },
       log,
     });
@@ -87,7 +88,7 @@ async function run(start: LogThreadStart): Promise<void> {
   // do not write before the initial evictions are written.
   ring.waitForRole(ROLE_WAL_THREAD);
   try {
-    recoverAge(age, ring, ok, flushSequence, (name) => directory.modifiedAtMs(name));
+    recoverAge(age, ring, ok, flushSequences, (name) => directory.modifiedAtMs(name));
     cleanUp(disk, ok);
     reportEnd(ok, log);
     writer.open();

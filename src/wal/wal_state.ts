@@ -135,9 +135,11 @@ const LOG_NUMBER = {
   syncedWritesAtReset: 39,
   framesAtReset: 40,
   syncsAtReset: 41,
-  /** The times of the oldest change after the last snapshot, and of the last flush. 0 means none. */
+  /** The times of the first change and the first flush after the last snapshot. 0 means none. */
   changedAtMs: 42,
-  flushedAtMs: 43,
+  firstFlushedAtMs: 43,
+  /** The time of the latest flush, which is infinite until `SnapshotAge` has noticed it. */
+  flushedAtMs: 44,
 } as const;
 export type LogNumber = keyof typeof LOG_NUMBER;
 const RESETTABLE = ["writes", "syncedWrites", "frames", "syncs"] as const;

@@ -90,6 +90,28 @@ for (const [deletion, keptHours] of [["DEL card", 1], ["FLUSHDB", 24]] as const)
   });
 }
 
+Deno.test("restarts keep the times of the first and the latest flush", async () => {
+  using directory = new DataDirectory();
+  using clock = new ServerClock();
+  const flags = directory.flags("interval");
+  const writtenAt = new Map<string, Date>();
+  for (const hours of [30, 0.5]) {
+    {
+      await using server = await startServer({ clock, flags: [...flags, "--snapshot-age", "0"] });
+      await storeAndDelete(server, "FLUSHDB");
+    }
+    for (const path of pathsIn(directory.path)) {
+      const time = writtenAt.getOrInsert(path, new Date(clock.nowMs));
+      Deno.utimeSync(path, time, time);
+    }
+    clock.advance(hours * HOUR_MS);
+  }
+  await using _restarted = await startServer({ clock, flags });
+  await assertSecretStays(directory.path);
+  clock.advance(HOUR_MS / 2);
+  await untilSecretLeaves(directory.path);
+});
+
 Deno.test("a cluster", needs("nats-server"), async (test) => {
   await using group = await NodeGroup.start();
   using clock = new ServerClock();

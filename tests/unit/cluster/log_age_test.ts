@@ -9,8 +9,8 @@ import { START_MS } from "../../support/stopped_clock.ts";
 const AGE_MS = 3_600_000;
 const CHANGE_BYTES = RECORD_HEADER_BYTES + 8;
 
-/** Returns the age, and a function that sets the time and returns whether a snapshot is due. */
-function createAge(): [LogAge, (ms: number) => boolean] {
+/** Returns the age, a function that sets the time and returns whether a snapshot is due, and the ring. */
+function createAge(): [LogAge, (ms: number) => boolean, Ring] {
   const ring = new Ring(createRingMemory(4096));
   ring.compactPercent = 100;
   let nowMs = START_MS;
@@ -19,7 +19,7 @@ function createAge(): [LogAge, (ms: number) => boolean] {
     nowMs = START_MS + ms;
     return rule.isDue;
   };
-  return [new LogAge(rule), isDueAt];
+  return [new LogAge(rule), isDueAt, ring];
 }
 
 Deno.test("mandates and empty records have no age", () => {
@@ -48,3 +48,17 @@ Deno.test("a change during a snapshot counts from that snapshot's start", () => 
   age.cover(7);
   assert.equal(isDueAt(9 * AGE_MS), false);
 });
+
+for (const [covered, dueHours] of [[6, 124], [7, 101]]) {
+  Deno.test(`a replica that finds a snapshot at ${covered} keeps only the flushes after it`, () => {
+    const [age, isDueAt, ring] = createAge();
+    for (const [sequence, hours] of [[5, 0], [7, 100]]) {
+      isDueAt(hours * AGE_MS);
+      ring.noteFlush();
+      age.addBatch(sequence, CHANGE_BYTES, 1);
+    }
+    age.addBatch(8, CHANGE_BYTES, 1);
+    age.cover(covered);
+    assert.deepEqual([isDueAt(dueHours * AGE_MS - 1), isDueAt(dueHours * AGE_MS)], [false, true]);
+  });
+}

@@ -339,5 +339,25 @@ Deno.test("the age keeps the WAL for a day after a flush, also one during the sn
   assert.deepEqual(log.disk.list().filter((name) => name.startsWith("snapshot")), []);
   assert.equal(log.ring.number("snapshotFailures"), 0);
   log.onPause = () => {};
-  assert.deepEqual([log.snapshotsAfter(DAY_MS - 1), log.snapshotsAfter(1)], [0, 1]);
+  assert.deepEqual([log.snapshotsAfter(HOUR_MS - 1), log.snapshotsAfter(1)], [0, 1]);
+});
+
+Deno.test("a daily flush gets its snapshot an hour after every second one", () => {
+  const log = quietLog();
+  for (const count of [0, 1]) {
+    log.flush();
+    assert.equal(log.snapshotsAfter(DAY_MS - 1), count);
+    log.flush();
+    assert.deepEqual([log.snapshotsAfter(HOUR_MS - 1), log.snapshotsAfter(1)], [count, count + 1]);
+  }
+});
+
+Deno.test("frequent flushes keep the WAL for two days, and then discard no snapshot", () => {
+  const log = quietLog();
+  for (let i = 0; i < 96; i++) {
+    log.flush();
+    assert.equal(log.snapshotsAfter(HOUR_MS / 2 - (i === 0 ? 1 : 0)), 0);
+  }
+  log.onPause = () => log.flush();
+  assert.equal(log.snapshotsAfter(1), 1);
 });
