@@ -40,6 +40,10 @@ const UNSUPPORTED: ReadonlyMap<string, Unsupported> = new Map([
     harmless: /(?:^|\/)(?:redisbloom|redisearch|redistimeseries|rejson)\.so\b/,
     reason: "modules cannot be loaded; remove the line (search and JSON are built in)",
   }],
+  ["preload-file", {
+    harmless: /^$/,
+    reason: "not supported; remove the line and load that file with mayfly import",
+  }],
   ["tls-auth-clients-user", {
     harmless: /^off$/i,
     reason:

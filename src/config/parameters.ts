@@ -214,10 +214,11 @@ function logParameters(config: Config, log: LogSettings | null): Parameter[] {
 /**
  * Returns whether a config file line must not be applied as a parameter. `appendonly` and `save`
  * only decide `--persistence`. The output buffer limit `normal 0 0 0` is in Redis's stock config
- * file, so it is not a deliberate choice of unlimited output.
+ * file, so it is not a deliberate choice of unlimited output. Valkey may name a codec for its files.
  */
 export function isIgnoredLine(name: string, value: string): boolean {
   return name === "appendonly" || name === "save" ||
+    name === "rdbcompression" && /^(?:lzf|lz4|zstd)$/i.test(value) ||
     name === "client-output-buffer-limit" && value === "normal 0 0 0";
 }
 

@@ -49,7 +49,7 @@ export function isRedisOnly(parameter: string): boolean {
   return !OWN_PARAMETERS.has(parameter);
 }
 
-/** The other directives of Redis up to 8.8 and Valkey up to 9.1. */
+/** The other directives of Redis up to 8.12 and Valkey up to 9.2. */
 const OTHER_PARAMETERS: readonly string[] = [
   "appendfilename appendonly databases dbfilename",
   "latency-tracking latency-tracking-info-percentiles",
@@ -63,6 +63,15 @@ const OTHER_PARAMETERS: readonly string[] = [
   "min-io-threads-avoid-copy-reply mptcp prefetch-batch-max-size primaryauth primaryuser",
   "rdb-version-check rdma-bind rdma-completion-vector rdma-port rdma-rx-size repl-mptcp",
   "slot-migration-max-failover-repl-bytes tls-auto-reload-interval unixsocketgroup",
+  "backup-sealed-ttl backupdirname bitmap-default-roaring cluster-bus-port-protected-mode",
+  "hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries",
+  "hash-rdb-load-min-template-entries hash-rdb-load-template-disassembly-threshold",
+  "io-threads-client-types off-cpu-tracking preload-file repl-compression",
+  "repl-compression-max-latency stream-stats tls-expected-peer-name tls-groups",
+  "cluster-replica-priority forkless-infrastructure-enabled forkless-policy",
+  "hotkeys-sampling-percentage hotkeys-top-k hotkeys-window-seconds maxclients-reserved",
+  "maxmemory-scripts priority-preemptive-poll-interval-us priority-subnets repl-throttling-enabled",
+  "tls-alt-cert-file tls-alt-key-file tls-alt-key-file-pass",
 ].flatMap((line) => line.split(" "));
 
 /** The settings of the modules that Redis 8 ships with. */

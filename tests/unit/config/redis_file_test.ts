@@ -100,6 +100,27 @@ Deno.test("applyFileParameters() sets what CONFIG SET would, and names what has 
   assert.equal(settings.clientOutputBytesMax, 256 * 1024 ** 2);
 });
 
+Deno.test("the settings of Redis 8.10 and 8.12 and of Valkey 9.2 are ignored, except for a preload", () => {
+  const lines = [
+    'backupdirname "backupdir"',
+    "backup-sealed-ttl 0",
+    "off-cpu-tracking yes",
+    "hash-min-template-entries 0",
+    "hash-max-template-entries 0",
+    "hash-rdb-load-min-template-entries 0",
+    "hash-rdb-load-max-template-entries 0",
+    "hash-rdb-load-template-disassembly-threshold 0",
+    "repl-compression no",
+    "repl-throttling-enabled no",
+  ];
+  assert.deepEqual(started([...lines, "rdbcompression lz4"].join("\n")).applied, {
+    idle: lines.map((line) => line.split(" ")[0]),
+  });
+  assert.match(JSON.stringify(started("rdbcompression gzip").applied), /line 1: rdbcompression: /);
+  const { applied } = started("preload-file rdb:/backup/dump.rdb");
+  assert.match(JSON.stringify(applied), /line 1: preload-file: .*mayfly import/);
+});
+
 Deno.test("applyFileParameters() reports the line of an invalid value", () => {
   assert.deepEqual(started("port 1\nslowlog-max-len many").applied, {
     error: "line 2: slowlog-max-len: argument couldn't be parsed into an integer",
