@@ -174,6 +174,12 @@ export class RdbFileReader {
     this.keyIn = this.textIn = this.bytes;
     this.#ensureBuffered(HEADER_BYTES);
     const prefix = decoder.decode(this.bytes.subarray(0, HEADER_BYTES));
+    if (prefix.startsWith("VCS")) {
+      throw new Error(
+        "it is a compressed file of Valkey 9.2, which cannot be parsed: run CONFIG SET " +
+          "rdbcompression lzf there, and write it again with BGSAVE or BGREWRITEAOF",
+      );
+    }
     const found = /^(?:REDIS|VALKEY)(\d{3,4})$/.exec(prefix);
     if (found === null) throw new Error("it is not an RDB file: it does not start with REDIS");
     this.version = Number(found[1]);

@@ -14,7 +14,8 @@ export interface RedisData {
 
 /** Enough for the properties at the start of an RDB file. */
 const HEAD_BYTES = 512;
-const RDB_HEAD = /^(?:REDIS|VALKEY)\d{3}/;
+/** The last form is a compressed file of Valkey, whose fourth byte is a small version number. */
+const RDB_HEAD = /^(?:(?:REDIS|VALKEY)\d{3}|VCS[^\t-\xff])/;
 /** An RDB preamble has a property that says so. Other files start with a timestamp or SELECT. */
 const AOF_HEAD =
   /^(?:REDIS|VALKEY)\d{3}.*aof-(?:preamble|base)\xc0[^\0]|^#TS:\d|^\*2\r\n\$6\r\nSELECT\r\n/s;

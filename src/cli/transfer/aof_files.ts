@@ -90,5 +90,5 @@ export function hasPreamble(file: Deno.FsFile): boolean {
   const head = new Uint8Array(5);
   file.readSync(head);
   file.seekSync(0, Deno.SeekMode.Start);
-  return /^(?:REDIS|VALKE)/.test(decoder.decode(head));
+  return /^(?:REDIS|VALKE|VCS)/.test(decoder.decode(head));
 }

@@ -260,3 +260,24 @@ Deno.test(
     );
   },
 );
+
+Deno.test("a compressed file of Valkey is named at startup and by an import, also as an AOF's base", async () => {
+  using directory = new DataDirectory();
+  const named = /compressed file of Valkey 9\.2.*rdbcompression lzf/;
+  // The envelope, and the start of an LZ4 frame.
+  const bytes = Uint8Array.of(0x56, 0x43, 0x53, 1, 1, 0, 1, 0x04, 0x22, 0x4d, 0x18, 0x40, 0x40);
+  const pathOf = (name: string): string => `${directory.path}/${name}`;
+  Deno.writeFileSync(pathOf("saved"), bytes);
+  assert.match(await refusalOf(directory.path), /saved/);
+  Deno.renameSync(pathOf("saved"), pathOf("dump.rdb"));
+  assert.match(await refusalOf(directory.path), named);
+
+  Deno.writeFileSync(pathOf("log.aof.1.base.rdb"), bytes);
+  Deno.writeTextFileSync(pathOf("log.aof.manifest"), "file log.aof.1.base.rdb seq 1 type b\n");
+  await using target = await startServer({ workers: 1 });
+  for (const name of ["dump.rdb", "log.aof.manifest"]) {
+    const { code, error } = await runHere("import", pathOf(name), "--port", `${target.port}`);
+    assert.equal(code, 1);
+    assert.match(error, named);
+  }
+});

@@ -287,12 +287,19 @@ Deno.test("an expiry time above 2^53 on a running server is clamped", async () =
   assert.ok(Number(linesOf(await to.allReplies(encode("PTTL key\r\n")))[0]) > 9e15);
 });
 
-Deno.test("a file with a type of Redis 8.10 or Valkey 9.2 is rejected with its name and a route", async () => {
+Deno.test("a file with a type of Redis 8.10, 8.12 or Valkey 9.2 is rejected with its name and a route", async () => {
   const cases = [
     ["REDIS0015", 242, "a template hash of Redis 8.10"],
     ["REDIS0015", 30, "a template hash of Redis 8.10"],
     ["VALKEY081", 23, "a path hash of Valkey 9.2"],
     ["VALKEY081", 30, "a value"],
+    ["REDIS0017", 33, "a compressed bitmap of Redis 8.12"],
+    ["REDIS0017", 34, "a set with expiring members of Redis 8.12"],
+    ["REDIS0017", 35, "a set with expiring members of Redis 8.12"],
+    ["REDIS0017", 241, "a key with the NO-EVICT attribute of Redis 8.12"],
+    ["REDIS0015", 33, "a value"],
+    ["VALKEY081", 33, "a value"],
+    ["VALKEY081", 242, "a command from a forkless sync of Valkey 9.2"],
   ] as const;
   for (const [header, type, name] of cases) {
     const read = fileOf(Uint8Array.of(...encode(header), type, 0)).transfer(() =>
