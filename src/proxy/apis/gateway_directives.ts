@@ -31,6 +31,8 @@ export const GATEWAY_DIRECTIVES: readonly GatewayDirective[] = [
   { maker: "LiteLLM", place: "field", name: "cache.no-store", value: "true", equivalent: "no-store" },
   { maker: "LiteLLM", place: "field", name: "cache.s-maxage", value: "N", equivalent: "max-age=N" },
   { maker: "Portkey", place: "header", name: "x-portkey-cache-force-refresh", value: "true", equivalent: "no-cache" },
+  { maker: "OpenRouter", place: "header", name: "x-openrouter-cache-clear", value: "true", equivalent: "no-cache" },
+  { maker: "OpenRouter", place: "header", name: "x-openrouter-cache", value: "false", equivalent: "no-store" },
   { maker: "Helicone", place: "header", name: "helicone-cache-enabled", value: "false", equivalent: "no-store" },
   { maker: "Cloudflare", place: "header", name: "cf-aig-skip-cache", value: "true", equivalent: "no-store" },
   { maker: "Cloudflare", place: "header", name: "cf-skip-cache", value: "true", equivalent: "no-store" },

@@ -15,10 +15,12 @@ const REFRESHING: readonly Way[] = [
   [{ cache: { "no-cache": true, "no-store": false } }, {}],
   [{ cache: { "s-maxage": 0 } }, {}],
   [{}, { "x-portkey-cache-force-refresh": "True" }],
+  [{}, { "x-openrouter-cache-clear": "true" }],
 ];
 const BYPASSING: readonly Way[] = [
   [{ cache: { "no-store": true } }, {}],
   [{}, { "helicone-cache-enabled": "false" }],
+  [{}, { "x-openrouter-cache": "false" }],
   [{}, { "cf-aig-skip-cache": "true" }],
   [{}, { "cf-skip-cache": "true" }],
   [{}, { "x-use-cache": "false" }],
