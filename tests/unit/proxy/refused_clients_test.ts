@@ -32,6 +32,24 @@ for (const kind of KINDS) {
   });
 }
 
+Deno.test("Gemini's message alone ends a key's hits, but not an error that quotes it", async () => {
+  const cases: [message: string, status: number][] = [
+    ["Please pass a valid API key", 400],
+    ["API key not valid. Please pass a valid API key.", 400],
+    ["API key expired. Please renew the API key.", 400],
+    ['Invalid value: "Please pass a valid API key"', 200],
+  ];
+  for (const [message, status] of cases) {
+    using t = new Traffic(CHAT);
+    const headers: object = { authorization: "Bearer a" };
+    await t.ask([FIRST], headers);
+    const error: object = [{ error: { code: 400, message, status: "INVALID_ARGUMENT" } }];
+    reject(t, new TextEncoder().encode(JSON.stringify(error, null, 2)));
+    await t.ask([SECOND], headers);
+    assert.equal((await t.ask([FIRST], headers)).status, status, message);
+  }
+});
+
 Deno.test("a check in the background ends the hits of a key that it finds rejected", async () => {
   using t = await Traffic.warm(CHAT, ALL);
   await t.stream(ALL, 62, 1);

@@ -78,6 +78,7 @@ Deno.test("an overload, a rate limit or a lack of credit is not kept, whatever i
     whole(CHAT, { error: { code: "billing_hard_limit_reached" } }, 400),
     whole(CHAT, {}, 400, { "x-amzn-errortype": "ServiceQuotaExceededException" }),
     whole(CHAT, {}, 400, { "x-should-retry": "true" }),
+    whole(CHAT, [{ error: { code: 400, message: "Please pass a valid API key" } }], 400),
     whole(CHAT, {}, 409),
     whole(CHAT, {}, 498),
   ];
