@@ -11,11 +11,16 @@ import { isDirectiveHeader, omittedFields } from "../apis/gateway_directives.ts"
 import type { Input } from "../apis/request_inputs.ts";
 import { type Fields, hasZeroTemperature } from "../apis/request_kind.ts";
 import type { Edit, Member, Span } from "../messages/json_spans.ts";
-import { type Header, headerValue, without } from "../messages/proxy_headers.ts";
+import {
+  type CacheDirectives,
+  type Header,
+  headerValue,
+  without,
+} from "../messages/proxy_headers.ts";
 import type { UpstreamRequest } from "../upstream/upstream.ts";
 import { editedParts, isRemoved } from "./body_edits.ts";
 import { type EditedRequest, editsOf } from "./hashed_fields.ts";
-import { HashedHeaders, INSPECT_HEADER } from "./hashed_headers.ts";
+import { HashedHeaders, INSPECT_HEADER, namesUser } from "./hashed_headers.ts";
 import { addAsciiToHash, addToHash, beginHash, endHash } from "./key_hasher.ts";
 
 /** What a request's keys cover of its model's versions. */
@@ -34,6 +39,9 @@ export interface KeyedRequest extends EditedRequest {
   readonly isListed: boolean;
   /** Set for a former key, which covers Inspect's header at any temperature. */
   readonly keepsInspectId?: true;
+  /** Set for a former key, which covers the IDs of runs in `baggage`. */
+  readonly keepsRunIds?: true;
+  readonly directives?: Pick<CacheDirectives, "onlyIfCached">;
 }
 
 interface KeyFlags {
@@ -73,9 +81,22 @@ export class CacheKeys {
 
   /** Returns the headers that the request's keys cover. */
   headersOf(request: KeyedRequest): readonly Header[] {
-    const select = request.keepsDirectives ? this.headers.withDirectives : this.headers.of;
+    const selection: HashedHeaders = request.keepsRunIds ? this.headers.seventh : this.headers;
+    const select = request.keepsDirectives ? selection.withDirectives : selection.of;
     const hashed: Header[] = select((request.content ?? request.upstream).headers);
     return this.omitsInspectId(request) ? without(hashed, INSPECT_HEADER) : hashed;
+  }
+
+  /** Returns the request with the IDs of runs in its keys, or null if it has no such former keys. */
+  keepingRunIds(request: KeyedRequest): KeyedRequest | null {
+    const baggage: string | undefined = headerValue(request.upstream.headers, "baggage");
+    // Those keys cover no user, so they may have another one's answer. Only a replay accepts that.
+    if (baggage === undefined || namesUser(baggage) && !request.directives?.onlyIfCached) {
+      return null;
+    }
+    const keeping: KeyedRequest = { ...request, keepsRunIds: true };
+    const hashed: string | undefined = headerValue(this.headersOf(request), "baggage");
+    return headerValue(this.headersOf(keeping), "baggage") === hashed ? null : keeping;
   }
 
   /** Returns the request with its directives for a gateway in its keys, or null if none is left out. */

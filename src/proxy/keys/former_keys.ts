@@ -4,7 +4,7 @@
 // The first version of the keys hashed the body as it was sent, and more headers. The second had no
 // edits (body_edits.ts). The third numbered tool calls only in `messages`. The fourth covered the
 // bytes that request_content.ts leaves out. The fifth covered Inspect's header at temperature 0.
-// The sixth covered the directives for gateways.
+// The sixth covered the directives for gateways, and the seventh the IDs of runs in `baggage`.
 import { remembered } from "../../bytes/memoized.ts";
 import type { Input } from "../apis/request_inputs.ts";
 import type { Span } from "../messages/json_spans.ts";
@@ -41,6 +41,8 @@ function variantsOf(keys: CacheKeys, request: KeyedRequest): KeyedRequest[] {
   const namedSalts = version?.namedSalts ?? [""];
   const found = namedSalts.slice(1)
     .map((namedSalt): KeyedRequest => ({ ...request, version: salted(namedSalt) }));
+  const seventh: KeyedRequest | null = keys.keepingRunIds(request);
+  if (seventh !== null) return [...found, seventh, ...variantsOf(keys, seventh)];
   const sixth = keys.keepingDirectives(request);
   if (sixth !== null) return [...found, sixth, ...variantsOf(keys, sixth)];
   if (keys.omitsInspectId(request)) {

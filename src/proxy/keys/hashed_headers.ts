@@ -5,7 +5,7 @@
 // `x-amzn-oidc-identity`, `cf-access-jwt-assertion` and `l5d-client-id`.
 //
 // `IGNORED` lists the headers that are left out, `AFFINITY_COOKIES` the cookies, and `TRACER_MEMBERS`
-// the members of `baggage` and `tracestate`.
+// the members of `baggage` and `tracestate`. A member that names a user or an account stays in the key.
 import { memoized, remembered } from "../../bytes/memoized.ts";
 import { CREDENTIALS } from "../../config/proxy_settings.ts";
 import { isDirectiveHeader } from "../apis/gateway_directives.ts";
@@ -66,21 +66,36 @@ const AFFINITY_COOKIES = matcherOf(
 /** The name of the cookies with which AWS pins a client to a target group, such as a preview's. */
 const TARGET_GROUP: string = "awsalbtg";
 const TARGET_GROUP_COOKIES: RegExp = matcherOf("AWSALBTG AWSALBTGCORS");
+/** The members of `baggage` that belong to Sentry, LangSmith, Langfuse and Braintrust. */
+const TRACER_BAGGAGE: string = "sentry-* langsmith-* langfuse_* braintrust.parent";
+const USER_BAGGAGE: RegExp = matcherOf("sentry-user_id langfuse_user_id");
+/** The members that differ in each run or session. Their neighbours name users, agents or projects. */
+const RUN_BAGGAGE: string = [
+  "gen_ai.agent.call.id gen_ai.conversation.id", // Pydantic AI
+  // Datadog's browser SDK, and its tracer's spans of LLMs, annotations and experiments
+  `session.id llmobs.trace_id llmobs.parent_id llmobs.parent_agent_span_id llmobs.session_id
+   llmobs.sample_rate llmobs.sampling_decision annotations_context_id _ml_obs.experiment_id
+   _ml_obs.experiment_run_id`,
+].join(" ");
+
+type MemberTests = Readonly<Record<"baggage" | "tracestate", (name: string) => boolean>>;
+
 /** The members that tracers add to these lists. A gateway may route by any other. */
-const TRACER_MEMBERS: ReadonlyMap<string, RegExp> = new Map([
-  ["baggage", matcherOf("sentry-* langsmith-* langfuse_* braintrust.parent")],
+const TRACER_MEMBERS: MemberTests = {
+  baggage: testOf(`${TRACER_BAGGAGE} ${RUN_BAGGAGE}`, USER_BAGGAGE),
   // OpenTelemetry, Datadog, Elastic, Instana, SolarWinds, Azure, Sentry, New Relic and Dynatrace
-  ["tracestate", matcherOf("ot dd es in sw az sentry *@nr *@dt")],
-]);
+  tracestate: testOf("ot dd es in sw az sentry *@nr *@dt"),
+};
+/** Those that the seventh version of the keys left out. */
+const SEVENTH_MEMBERS: MemberTests = { ...TRACER_MEMBERS, baggage: testOf(TRACER_BAGGAGE) };
 /** The parameters of `Forwarded`, except `host`, which may select a tenant. */
 const FORWARDED_HOP = /^(?:for|by|proto)=/i;
 
 /** For headers that are partly hashed: returns that part of a value. */
 const HASHED_PARTS = new Map<string, (value: string, selection: HashedHeaders) => string>([
   ["cookie", (value, it) => keptItems(value, /; */, (item) => it.omitsCookie(nameOf(item)))],
-  ...TRACER_MEMBERS.keys().map((name) =>
-    [name, (value: string) => routingMembers(name, value)] as const
-  ),
+  ["baggage", (value, it) => routingMembers(value, it.tracerMembers.baggage)],
+  ["tracestate", (value, it) => routingMembers(value, it.tracerMembers.tracestate)],
   ["forwarded", (value) => keptItems(value, /[;,] */, (item) => FORWARDED_HOP.test(item))],
   // `fetch` sends these values if a request has none.
   ["accept", (value) => value === "*/*" ? "" : value],
@@ -92,10 +107,15 @@ export class HashedHeaders {
   readonly #isIgnored: (name: string) => boolean;
   readonly #wasIgnored: (name: string) => boolean;
   readonly #ignoresTargetGroup: boolean;
+  #seventh: HashedHeaders | null = null;
   /** Whether the key leaves out a tracing or address header, without the user having asked for it. */
   readonly omitsTracing: (name: string) => boolean;
 
-  constructor(readonly setting: string, readonly kept: readonly string[] = []) {
+  constructor(
+    readonly setting: string,
+    readonly kept: readonly string[] = [],
+    readonly tracerMembers: MemberTests = TRACER_MEMBERS,
+  ) {
     const test = (builtIn: string) => {
       const ignored = matcherOf(`${builtIn} ${setting}`), names = setting.split(" ");
       return memoized((name) =>
@@ -117,6 +137,12 @@ export class HashedHeaders {
   /** Returns those of `of()`, and the credentials that the setting keeps out of the key. */
   readonly withCredentials = remembered(this.#withCredentials.bind(this));
   readonly ofFirstKeys = remembered(this.#ofFirstKeys.bind(this));
+
+  /** The selection of the seventh version of the keys, which covered the IDs of runs, but no users. */
+  get seventh(): HashedHeaders {
+    this.#seventh ??= new HashedHeaders(this.setting, this.kept, SEVENTH_MEMBERS);
+    return this.#seventh;
+  }
 
   omitsCookie(name: string): boolean {
     const isListed: boolean = AFFINITY_COOKIES.test(name) ||
@@ -148,8 +174,9 @@ export class HashedHeaders {
 
   #ofFirstKeys(headers: readonly Header[]): Header[] {
     return headers.filter(([name, value]) => {
-      const onlyTraces: boolean = TRACER_MEMBERS.has(name) && !this.kept.includes(name) &&
-        routingMembers(name, value) === "";
+      const onlyTraces: boolean = (name === "baggage" || name === "tracestate") &&
+        !this.kept.includes(name) &&
+        routingMembers(value, this.tracerMembers[name]) === "";
       return !onlyTraces && !this.#wasIgnored(name);
     });
   }
@@ -160,11 +187,15 @@ export function namesSample(name: string): boolean {
   return name === SAMPLE_HEADER || name === INSPECT_HEADER;
 }
 
-/** Returns a list of `TRACER_MEMBERS` without those members. */
-function routingMembers(header: string, list: string): string {
-  const ofTracers: RegExp = TRACER_MEMBERS.get(header)!;
+/** Whether `baggage` has a member in which a tracer names the user. */
+export function namesUser(baggage: string): boolean {
+  return baggage.split(",").some((member) => USER_BAGGAGE.test(member.trim().split("=", 1)[0]));
+}
+
+/** Returns a list without the members of tracers. */
+function routingMembers(list: string, isOfTracer: (name: string) => boolean): string {
   return list.split(",").map((member) => member.trim())
-    .filter((member) => member !== "" && !ofTracers.test(member.split("=", 1)[0])).join();
+    .filter((member) => member !== "" && !isOfTracer(member.split("=", 1)[0])).join();
 }
 
 /** Whether a wildcard such as `x-*` leaves the header in the key. */
@@ -176,6 +207,11 @@ function needsExactName(name: string): boolean {
 function matcherOf(names: string): RegExp {
   const patterns = names.trim().replaceAll(".", "\\.").replaceAll("*", ".*").split(/\s+/);
   return new RegExp(`^(?:${patterns.join("|")})$`);
+}
+
+function testOf(names: string, exceptions?: RegExp): (name: string) => boolean {
+  const listed: RegExp = matcherOf(names);
+  return (name) => listed.test(name) && !exceptions?.test(name);
 }
 
 function keptItems(list: string, separator: RegExp, isDropped: (item: string) => boolean): string {

@@ -61,7 +61,7 @@ export type MatchingFlags = Pick<
 
 interface RequestKeys {
   readonly written: RecordedRequest;
-  /** The same with sorted top-level fields, with numbers for the IDs of tool calls, and without ignored text. */
+  /** The same with sorted top-level fields, with numbers for the IDs of tool calls, and without ignored text or the IDs of runs. */
   readonly compared: RecordedRequest;
   /** The hash of `compared`, as 16 hexadecimal digits. */
   readonly key: string;
@@ -116,7 +116,9 @@ export class RequestMatcher {
   ): MatchedRequest {
     const credentials = new Credentials(request.headers, this.#flags.proxyIgnoredFields);
     const hashed = this.#hashedHeaders.withDirectives(request.headers);
-    const matched = this.#allowed(hashed, REQUEST_HEADERS);
+    // A file keeps the IDs of runs in a recorded `baggage`, which tell equal files apart.
+    const recorded: Header[] = this.#hashedHeaders.seventh.withDirectives(request.headers);
+    const matched = this.#allowed(recorded, REQUEST_HEADERS);
     const type = headerValue(request.headers, "content-type") ?? "";
     const clear = this.#keysOf({
       method: request.method,
@@ -134,7 +136,7 @@ export class RequestMatcher {
         `${url} ${text}`,
         (secret) => known.has(secret) || placeholders.has(secret),
       );
-    const others = hashed.filter((header) => !matched.includes(header));
+    const others = without(hashed, ...matched.map(([name]) => name));
     const result: MatchedRequest = {
       ...masked,
       clearKey: clear.exactKey,
@@ -199,11 +201,14 @@ export class RequestMatcher {
     const compared = {
       ...written,
       url: url.replace(UPLOAD_SESSION, "$1"),
+      headers: this.#hashedHeaders.withDirectives(headers),
       text: this.#ignoredText?.mask(numbered) ?? numbered,
     };
     const key = keyOf(compared, compared.text);
     const textKey = compared.text === numbered ? key : keyOf(compared, numbered);
-    const exactKey = numbered === exact && compared.url === url ? textKey : keyOf(written, exact);
+    const isExact: boolean = numbered === exact && compared.url === url &&
+      headerValue(compared.headers, "baggage") === headerValue(headers, "baggage");
+    const exactKey = isExact ? textKey : keyOf(written, exact);
     const keys = { key, exactKey, textKey };
     const { generation } = kind.api;
     const isGreedy = generation !== undefined && hasZeroTemperature(parsed, generation);

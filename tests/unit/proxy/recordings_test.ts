@@ -25,7 +25,7 @@ const matcher = new RequestMatcher({
   proxyIgnoredFields: ["run", "metadata.at"],
   proxyIgnoredHeaders: ["openai-beta"],
   proxyKeptNames: [],
-  proxyRecordedHeaders: ["x-tenant"],
+  proxyRecordedHeaders: ["x-tenant", "baggage"],
 });
 
 /** Also checks that the written request has the same key, on which the scan of a folder relies. */
@@ -284,4 +284,13 @@ Deno.test("nearest() finds a changed request among many with the same long syste
   for (const request of [ask(rules, "Is no17 even?"), ask("Be brief.", "Is 17 odd?")]) {
     assert.equal(nearest(request, items), items[17]);
   }
+});
+
+Deno.test("a recorded baggage matches without the IDs of runs, which still tell files apart", () => {
+  const [first, second, routed] = ["a=1,session.id=1", "a=1,session.id=2", "a=2,session.id=1"]
+    .map((baggage) => match({}, CHAT, { baggage: `${baggage},langfuse_user_id=u` }));
+  assert.deepEqual(first.written.headers, [["baggage", "a=1,session.id=1"]]);
+  assert.deepEqual([second.key, second.unmatchedHeaders], [first.key, []]);
+  assert.notEqual(second.exactKey, first.exactKey);
+  assert.notEqual(routed.key, first.key);
 });
