@@ -92,12 +92,22 @@ export class AnswerChecks extends Checks {
     const reported = textDifference === "early" ? findings.map(withoutNoise) : findings;
     // The answer may be that of the model before an update.
     if (departure.markedAtMs !== this.marks.markedAtMs) return reported;
+    const mayRenew: boolean = await this.mayRenew(samples[0].old);
     const suffices = reported.every(passes) &&
-      (mismatches.length > 0 || await this.#countMatches(samples));
+      (mismatches.length > 0 || await this.#countMatches(samples, mayRenew));
     const isLongText = samples[0].role === "doubted" && await this.#isLongText(samples[0].old);
     const nowMs = this.parts.clock.nowMs();
     const sentAtMs = departure.atMs;
-    const call = { findings, hasVaried, textDifference, isLongText, suffices, sentAtMs, nowMs };
+    const call = {
+      findings,
+      hasVaried,
+      textDifference,
+      isLongText,
+      mayRenew,
+      suffices,
+      sentAtMs,
+      nowMs,
+    };
     const { doubtedAtMs } = this.warranty.known;
     await this.apply((warranty) => applyFindings(warranty, call));
     const { known } = this.warranty;
@@ -149,6 +159,15 @@ export class AnswerChecks extends Checks {
     return whole !== undefined && await this.#isLongText(whole) ? MATCHES_PER_WARRANTY : 1;
   }
 
+  /** A fine-tune keeps most short texts, and an unsteady model's audits are too few to reveal it. */
+  protected override async mayRenew(whole: Reading | undefined): Promise<boolean> {
+    const { parts: { clock, pacer }, request: { api }, warranty } = this;
+    if (whole === undefined || api.list || !isUnsteady(warranty.known, clock.nowMs())) return true;
+    const { text, numbers } = await pacer.run(this.#contentOf(whole));
+    const isText: boolean = api.generation !== undefined || numbers.length === 0;
+    return !isText || text.length >= TELLING_LENGTH_MIN;
+  }
+
   protected override get isGranted(): boolean {
     return this.warranty.isValid;
   }
@@ -161,10 +180,10 @@ export class AnswerChecks extends Checks {
   }
 
   /** Counts the samples of a check that has matched. Returns whether they complete a warranty. */
-  async #countMatches(samples: readonly Sample[]): Promise<boolean> {
+  async #countMatches(samples: readonly Sample[], mayRenew: boolean): Promise<boolean> {
     const { warranty, scope: { gate }, parts: { countedEntries } } = this;
     const due = samples.filter((it) => it.role === "check" && !warranty.vouchesFor(it));
-    if (isUnbroken(warranty, due, gate)) return true;
+    if (isUnbroken(warranty, due, gate, mayRenew)) return true;
     if (due.length === 0) return false;
     const worth = await this.worthOf(due[0].old);
     let count = 0;

@@ -20,7 +20,8 @@
 // - An audit begins no doubt. It grants no warranty either.
 //
 // One match renews a warranty. Once that has lapsed, a short answer or a row is only one of the
-// matches that check_gate.ts counts, because a fine-tune keeps most of them.
+// matches that check_gate.ts counts, because a fine-tune keeps most of them. An unsteady model's short
+// texts renew no warranty, so they are counted in each period, and after a doubt that had votes.
 //
 // Where only a client's own request may be forwarded, its next request for an answer that has been
 // stored since the doubt began serves as the second call. That sample is a `repeat`.
@@ -59,6 +60,8 @@ export interface CallFindings {
   readonly textDifference: TextDifference;
   /** Whether the sample is in doubt, and its text is long enough to tell models apart. */
   readonly isLongText: boolean;
+  /** False if the sample is a short text of an unsteady model. */
+  readonly mayRenew: boolean;
   /** Whether these matches, with those before them, are enough for a warranty. */
   readonly suffices: boolean;
   readonly sentAtMs: number;
@@ -126,7 +129,9 @@ function afterMatches(warranty: Warranty, known: Knowledge, all: CallFindings): 
   const worth = isLenient && call.isLongText && evidence.votes === 0 ? MATCHES_PER_LONG_TEXT : 1;
   const matchCount = evidence.matchCount + count * worth;
   if (matchCount >= (isLenient ? UNSTEADY_MATCHES_TO_CLEAR : MATCHES_TO_CLEAR)) {
-    return withWarranty(warranty, withoutDoubt(known), call);
+    const cleared: Knowledge = withoutDoubt(known);
+    // A fine-tune soon repeats six short texts, so they do not outweigh a vote.
+    return call.mayRenew || evidence.votes === 0 ? withWarranty(warranty, cleared, call) : cleared;
   }
   return withEvidence(known, { isAmbiguous: true, matchCount });
 }

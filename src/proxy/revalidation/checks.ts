@@ -132,11 +132,12 @@ export abstract class Checks {
     if (this.#record === null || !this.#hasRead && this.#plan(entries, limits).call !== "none") {
       await this.read();
     }
-    const lapsedWorth = this.warranty.isRecent
+    const mayRenew: boolean = await this.mayRenew(limits.whole);
+    const lapsedWorth = mayRenew && this.warranty.isRecent
       ? MATCHES_PER_WARRANTY
       : await this.worthOf(limits.whole);
     // Nothing is awaited between the plan and the gate, or all waiting requests would begin a check.
-    const plan = this.#plan(entries, limits);
+    const plan = this.#plan(entries, limits, mayRenew);
     const { state, call, retired, doubted, due } = plan;
     const idle = { state, roles: new Map(), worth: null, isOnlyCheck: false };
     if (call === "none" || call === "background" && this.parts.budget.isSpent) {
@@ -270,6 +271,11 @@ export abstract class Checks {
     return MATCHES_PER_WARRANTY;
   }
 
+  /** Whether one equal answer for an entry renews a warranty that has not lapsed. */
+  protected mayRenew(_whole: Reading | undefined): Promise<boolean> | boolean {
+    return true;
+  }
+
   /** Whether the checks that have just passed are all that the warranty has needed. */
   protected get isGranted(): boolean {
     return true;
@@ -349,12 +355,17 @@ export abstract class Checks {
     this.#hasRead = false;
   }
 
-  #plan<Entry extends StoredEntry>(entries: readonly Entry[], limits: ChoiceLimits): Plan<Entry> {
+  #plan<Entry extends StoredEntry>(
+    entries: readonly Entry[],
+    limits: ChoiceLimits,
+    mayRenew: boolean = true,
+  ): Plan<Entry> {
     const { ownCall, maySample, onlyIfCached } = limits;
     return planChecks(this.warranty, entries, {
       ownCall: ownCall === "none" && (!maySample || onlyIfCached) ? "needed" : ownCall,
       latestMs: this.#latestMs,
       toleratesDoubt: this.toleratesDoubt,
+      mayRenew,
       isNameConfirmed: this.isNameConfirmed,
       gate: onlyIfCached ? NO_CALLS : this.scope.gateState,
     });

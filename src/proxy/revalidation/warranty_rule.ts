@@ -13,6 +13,8 @@
 // uncovered  lie outside a warranty that goes on                      blocks; one match is enough
 // lapsed     have no warranty                                         blocks; may need many matches
 //
+// The short texts of an unsteady model are never expiring or in grace: their warranty lapses at its end.
+//
 // A scope has one check in the background at a time. If the request needs a call anyway, its check
 // shares that call. Otherwise it may wait for the checks of others; see check_gate.ts.
 import type { StoredEntry } from "./check_coverage.ts";
@@ -49,6 +51,8 @@ export interface Circumstances {
   /** An entry with a later date cannot be judged by its age, and is replaced. */
   readonly latestMs: number;
   readonly toleratesDoubt: boolean;
+  /** Whether one match renews the warranty. Otherwise it lapses at the end of each period. */
+  readonly mayRenew: boolean;
   /** Whether the last check of the scope's vectors has passed with the model that these name. */
   readonly isNameConfirmed: boolean;
   readonly gate: GateState;
@@ -87,7 +91,9 @@ export function isUnbroken(
   warranty: Warranty,
   entries: readonly StoredEntry[],
   { isCounting }: Pick<GateState, "isCounting">,
+  mayRenew: boolean,
 ): boolean {
+  if (!mayRenew) return warranty.isValid;
   // An entry that a count has replaced says no more than it did then.
   return warranty.isRecent ||
     !isCounting && entries.every((entry) => warranty.vouchesFor(entry, warranty.recentSinceMs));
@@ -96,14 +102,15 @@ export function isUnbroken(
 function warrantyStateOf(
   warranty: Warranty,
   { doubted, unvouched, due }: Record<"doubted" | "unvouched" | "due", readonly StoredEntry[]>,
-  { gate, isNameConfirmed, toleratesDoubt }: Circumstances,
+  { gate, isNameConfirmed, toleratesDoubt, mayRenew }: Circumstances,
 ): WarrantyState {
   if (doubted.length > 0) {
     // The warranty may be that of a new model's entries.
     const isCovered = unvouched.length === 0 && doubted.every((it) => warranty.vouchesFor(it));
     return toleratesDoubt && warranty.isValid && isCovered ? "wavering" : "doubted";
   }
-  const isRenewable = gate.isSteady && isUnbroken(warranty, due, gate);
+  const needsOneMatch: boolean = isUnbroken(warranty, due, gate, mayRenew);
+  const isRenewable = mayRenew && gate.isSteady && needsOneMatch;
   if (unvouched.length === 0) return due.length > 0 && isRenewable ? "expiring" : "held";
   // Each document may have parameters of its own, such as its title, and so be a subject by itself.
   const unmarkedSinceMs = Math.max(warranty.dayOldBeforeMs, warranty.known.markedAtMs + 1);
@@ -112,7 +119,7 @@ function warrantyStateOf(
   const hadWarranty = !gate.hasFreeChecks && warranty.isRecent ||
     due.every((entry) => warranty.vouchesFor(entry, warranty.recentSinceMs));
   if (hadWarranty && isRenewable) return "grace";
-  return isUnbroken(warranty, due, gate) ? "uncovered" : "lapsed";
+  return needsOneMatch ? "uncovered" : "lapsed";
 }
 
 /** Whether a check is left out that the entries can do without. */

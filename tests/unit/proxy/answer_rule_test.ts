@@ -20,7 +20,7 @@ type Case = [
   role: SampleRole,
   verdict: Verdict,
   text: TextDifference,
-  before: Partial<Evidence> & { readonly isLongText?: true },
+  before: Partial<Evidence> & { readonly isLongText?: true; readonly mayRenew?: false },
   after: string,
 ];
 
@@ -34,6 +34,7 @@ function outcomeOf([role, verdict, textDifference, before]: Case): string {
     hasVaried: verdict === "noise",
     textDifference,
     isLongText: before.isLongText ?? false,
+    mayRenew: before.mayRenew ?? true,
     suffices: textDifference !== "early",
     sentAtMs: NOW_MS - 1,
     nowMs: NOW_MS,
@@ -76,6 +77,14 @@ Deno.test("applyFindings() ends an unsteady model's doubt after six matches, or 
     ["doubted", "same", "none", { ...NOISY, isLongText: true, matchCount: 3 }, "warranty 0 0"],
     ["doubted", "same", "none", { ...NOISY, isLongText: true, votes: 1 }, "doubt 1 1"],
     ["doubted", "same", "none", { isLongText: true, matchCount: 5 }, "doubt 0 6"],
+  ]);
+});
+
+Deno.test("applyFindings() grants no warranty for six short texts that follow a vote", () => {
+  const short = { ...NOISY, matchCount: 5, mayRenew: false } as const;
+  assertCases([
+    ["doubted", "same", "none", short, "warranty 0 0"],
+    ["doubted", "same", "none", { ...short, votes: 1 }, "nothing 0 0"],
   ]);
 });
 

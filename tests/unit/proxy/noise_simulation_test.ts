@@ -34,6 +34,11 @@ for (const name of NOISY_NAMES) {
   });
 }
 
+Deno.test("steady traffic of an unsteady model's short texts gets few old answers after 90 s", async () => {
+  const results = await simulateNoise(MODELS["short-batch2"], CHANGES.tune10, "zipf", 1, 20);
+  assert.ok(meanOf(results, "lateCount") <= 8, `${results.map(({ lateCount }) => lateCount)}`);
+});
+
 Deno.test("an unchanged exact model needs no further call", async () => {
   for (const [traffic, callCountMax] of [["eval32", 2], ["eval1", 3], ["zipf", 29]] as const) {
     const results = await simulateNoise(MODELS.exact, CHANGES.none, traffic, 1, RUN_COUNT);

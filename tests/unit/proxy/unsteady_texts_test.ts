@@ -5,8 +5,11 @@ import {
   CHAT,
   inputs,
   type Kind,
+  LETTER,
   LISTED,
   type Reply,
+  RERANK,
+  ROWS,
   STREAM,
   Traffic,
   weightsOf,
@@ -87,6 +90,36 @@ Deno.test("a model that varies in a fifth of its texts still saves most calls", 
   assert.ok(t.sentCount <= 200, `${t.sentCount} of 1000`);
   assert.deepEqual(t.log.filter((line) => line.includes("retired")), []);
 });
+
+for (
+  const [kind, isUnsteady, matchCount] of [
+    [LETTER, true, 32],
+    [LETTER, false, 1],
+    [CHAT, true, 1],
+    [RERANK, true, 1],
+    [ROWS, true, 1],
+  ] as const
+) {
+  const model: string = isUnsteady ? "an unsteady" : "an exact";
+  Deno.test(`${model} model renews the warranty of ${kind.name} with ${matchCount} calls`, async () => {
+    using t = await Traffic.warm(kind, ALL, "--proxy-audit-share", "0");
+    t.random = () => t.below(1000) / 1000;
+    await t.pause(61);
+    t.noise = Number(isUnsteady);
+    await t.job([FIRST]);
+    await t.pause(1);
+    t.noise = 0;
+    await t.job(ALL.slice(1), 1);
+    // The warranty that this job has got ends while its hits go on.
+    for (let second = 0; second < 55; second++) {
+      await t.pause(1);
+      assert.equal((await t.ask([ALL.at(-1)!])).cache, "hit");
+    }
+    await t.pause(7);
+    await t.job(ALL.slice(1).reverse(), 1);
+    assert.equal(t.sentCount, matchCount);
+  });
+}
 
 Deno.test("a miss in a doubt names its reason in Cache-Status and INFO", async () => {
   using t = await unsteady(CHAT);

@@ -21,6 +21,7 @@ interface Situation {
   readonly passedCount?: number;
   readonly isDoubted?: true;
   readonly toleratesDoubt?: true;
+  readonly mayRenew?: false;
 }
 
 function planOf(situation: Situation): string {
@@ -51,6 +52,7 @@ function planOf(situation: Situation): string {
     ownCall: "none",
     latestMs: Infinity,
     toleratesDoubt: situation.toleratesDoubt ?? false,
+    mayRenew: situation.mayRenew ?? true,
     isNameConfirmed: false,
     gate: scope.gateState,
   });
@@ -66,6 +68,9 @@ Deno.test("planChecks() names the state of a warranty, and the check that it nee
     [{ atS: 61, hitAtS: 59 }, "grace background"],
     [{ atS: 61, hitAtS: 30 }, "uncovered blocking"],
     [{ atS: 61, hitAtS: 0 }, "lapsed blocking"],
+    [{ atS: 47, hitAtS: 46, modelMs: 12_000, mayRenew: false }, "held none"],
+    [{ atS: 61, hitAtS: 59, mayRenew: false }, "lapsed blocking"],
+    [{ atS: 5, hitAtS: 4, entry: OLDER, mayRenew: false }, "uncovered blocking"],
     [{ atS: 81, hitAtS: 59 }, "lapsed blocking"],
     [{ atS: 5, hitAtS: 4, entry: OLDER, passedCount: 2 }, "uncovered blocking"],
     [{ atS: 5, hitAtS: 4, entry: OLDER, passedCount: 3 }, "rationed background"],
