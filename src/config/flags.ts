@@ -535,7 +535,7 @@ export const FLAGS = {
     fallback: null,
     absent: null,
     byDefault: "only for Cohere and Groq",
-    help: "store answers although the model server sends Cache-Control: no-store",
+    help: "store answers although the model server sends Cache-Control: no-store or private",
   },
   "proxy-hit-usage": {
     ...either(["original", "zero"], "zero"),

@@ -14,6 +14,7 @@ import { type Header, withTokensSaved } from "../messages/proxy_headers.ts";
 import type { Forwarded } from "../outcomes/outcome.ts";
 import type { CacheableRequest, CacheResult } from "../policy/cacheable_request.ts";
 import { acceptsOldAnswer, isLive, needsNewId, refreshes } from "../policy/request_policy.ts";
+import { isPrivate } from "../policy/storing_policy.ts";
 import { PIECE_BYTES_MAX } from "../resources/proxy_limits.ts";
 import { isOutage, withStaleHint } from "../revalidation/stale_if_error.ts";
 import { ageS } from "../store/cache_entry.ts";
@@ -98,9 +99,10 @@ export class AnswerCache {
         }
       }
       const id = request.content?.requestId;
-      const isPrivate = joined.head.storing === "shape" || joined.head.storing === "vary" ||
+      const isForOneClient = joined.head.storing === "shape" || joined.head.storing === "vary" ||
+        isPrivate(this.#parts, request.upstream, joined.head.headers) ||
         id !== undefined && QUOTING_STATUSES.includes(joined.head.status);
-      if (joined.isCollapsed && isPrivate) {
+      if (joined.isCollapsed && isForOneClient) {
         following.close();
         return { kind: "bypass", reason: "answer" };
       }

@@ -9,7 +9,7 @@ import { PIECE_BYTES_MAX, SHORT_HIT_BYTES_MAX } from "../resources/proxy_limits.
 import { type AnswerDescription, decodeAnswer, type Entry } from "../store/cache_entry.ts";
 import type { ReadOptions, ReadResult } from "../store/entry_store.ts";
 import { type DueReview, reviewAnswer } from "./answer_review.ts";
-import { defeatsRetries } from "./earlier_entries.ts";
+import { isUnfit } from "./earlier_entries.ts";
 import type { SentBodies } from "./sent_bodies.ts";
 
 export type Lookup =
@@ -117,7 +117,7 @@ function lookupOf(
   const verdict = judgeEntry(parts.versions, request, entry);
   if (verdict === "stateful") return { kind: "bypass", reason: verdict };
   if (verdict !== "hit") return verdict === "outdated" ? OUTDATED : ABSENT;
-  if (defeatsRetries(parts, request, key, entry)) return ABSENT;
+  if (isUnfit(parts, request, key, entry)) return ABSENT;
   const bytes = entry.body.length;
   if (bytes <= bytesMax) return { kind: "hit", key, entry };
   charge.freeBlocks();

@@ -241,8 +241,9 @@ function wholeInput(parts: ProxyParts, request: CallRequest, body: Bytes): Sampl
       const { check } = inspection;
       if (check.hasEvents) check.feed(answer);
       // Faulty vectors are judged like those of a batch.
-      const isBroken = inspection.findFlaw(answer) === "incomplete" &&
-        !embeds(apiNamed(request.apiName));
+      const flaw = inspection.findFlaw(answer);
+      const isBroken = flaw === "unframed" ||
+        flaw === "incomplete" && !embeds(apiNamed(request.apiName));
       return Promise.resolve(isBroken ? null : [readingWith(head.headers, answer, check.named)]);
     },
   };

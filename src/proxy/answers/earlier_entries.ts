@@ -1,18 +1,18 @@
 // What the entries of earlier releases do not record, and so has to be read from their bodies: the
-// output's share of the tokens up to 0.4.0, and whether they meet their request's terms up to 0.11.0.
+// output's share of the tokens up to 0.4.0, and whether they meet their request's terms up to 0.13.0.
 import { BoundedMap } from "../../bytes/bounded_map.ts";
-import { termsOf } from "../apis/answer_terms.ts";
+import { TERMS_VERSION, termsOf } from "../apis/answer_terms.ts";
 import { headerValue } from "../messages/proxy_headers.ts";
 import { AnswerCheck, type Doubt } from "../policy/answer_check.ts";
 import type { CacheableRequest } from "../policy/cacheable_request.ts";
-import type { StoringParts } from "../policy/storing_policy.ts";
+import { isPrivate, type StoringParts } from "../policy/storing_policy.ts";
 import type { AnswerDescription, Cost, Entry } from "../store/cache_entry.ts";
 
-type Request = Pick<CacheableRequest, "api" | "body" | "fields" | "directives">;
+type Request = Pick<CacheableRequest, "api" | "body" | "fields" | "directives" | "upstream">;
 type Answer = Entry<AnswerDescription>;
 type Findings = Pick<AnswerCheck, "outputTokens" | "doubt">;
 
-const BREACHES: readonly (Doubt | null)[] = ["cut", "no-call", "no-field"];
+const BREACHES: readonly (Doubt | null)[] = ["cut", "blank", "no-call", "unknown-tool", "no-field"];
 /** The number of earlier entries whose findings a thread remembers, to parse each only once. */
 const REMEMBERED_MAX: number = 4096;
 const remembered = new BoundedMap<string, Findings>(REMEMBERED_MAX);
@@ -25,15 +25,18 @@ export function costOf(request: Request, key: string, entry: Answer): Cost {
   return { tokens, outputTokens: Math.min(tokens, found), modelMs };
 }
 
-/** Whether an entry breaks its request's terms. A replay gets it all the same. */
-export function defeatsRetries(
-  { isRecording }: Pick<StoringParts, "isRecording">,
+/** Whether an entry is private, or breaks its request's terms. A replay gets it all the same. */
+export function isUnfit(
+  parts: StoringParts,
   request: Request,
   key: string,
   entry: Answer,
 ): boolean {
-  if (entry.description.meetsTerms || request.api.generation === undefined) return false;
-  if (isRecording || request.directives.onlyIfCached) return false;
+  const { headers, meetsTerms } = entry.description;
+  if (request.directives.onlyIfCached) return false;
+  if (isPrivate(parts, request.upstream, headers)) return true;
+  if (meetsTerms === TERMS_VERSION || request.api.generation === undefined) return false;
+  if (parts.isRecording) return false;
   return BREACHES.includes(findingsOf(request, key, entry).doubt);
 }
 

@@ -7,6 +7,7 @@
 // A long answer counts as waiting output once it is complete or only relayed, so that paused readers
 // hold none of the buffers that other calls need. While they fill its allowance, none is kept whole.
 import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
+import { TERMS_VERSION } from "../apis/answer_terms.ts";
 import { apiNamed } from "../apis/api_table.ts";
 import { requestDirectives } from "../apis/gateway_directives.ts";
 import { fieldsOf } from "../apis/request_kind.ts";
@@ -45,7 +46,7 @@ import {
 import type { AnswerHead } from "../upstream/upstream.ts";
 import { cancelCheck, confirmAnswer, failCheck } from "./answer_review.ts";
 import type { CallRequest } from "./call_request.ts";
-import { defeatsRetries } from "./earlier_entries.ts";
+import { isUnfit } from "./earlier_entries.ts";
 
 export interface CallHead {
   readonly status: number;
@@ -135,7 +136,7 @@ export class SharedAnswer implements CallOwner {
       directives: requestDirectives(cacheDirectives(headers), headers, parsed, []),
     };
     if (entry === null || judgeEntry(this.#parts.versions, request, entry) !== "hit") return keys;
-    if (defeatsRetries(this.#parts, request, keys[0], entry)) return keys;
+    if (isUnfit(this.#parts, request, keys[0], entry)) return keys;
     this.#substitute = entry.body;
     return [];
   }
@@ -204,7 +205,7 @@ export class SharedAnswer implements CallOwner {
       headers: storedHeaders(headers),
       named: check.named,
       ...this.request.isAboutUrl && { isAboutUrl: true },
-      ...apiNamed(apiName).generation && check.doubt === null && { meetsTerms: true },
+      ...apiNamed(apiName).generation && check.doubt === null && { meetsTerms: TERMS_VERSION },
       ...check.isKept && { isKept: true },
       ...hitLimits(this.#parts, head, check.expiresAtMs),
       ...this.request.isListed && isUntyped(headers) && { hadLength: true },

@@ -1,4 +1,5 @@
 // Finds the reports of failures and of searches in a generated answer, in any provider's format.
+import { latin1Bytes } from "../../bytes/latin1.ts";
 import {
   elementsOf,
   isObject,
@@ -21,7 +22,7 @@ export const TEXT_FIELDS: ReadonlySet<string> = new Set(
 /** The fields that an outline keeps: they lead to text, arguments, sources, or what expires. */
 const OUTLINED_FIELDS: ReadonlySet<string> = TEXT_FIELDS.union(
   new Set(
-    `tool_calls function function_call functionCall toolUse audio stop_details resumption
+    `tool_calls function custom function_call functionCall toolUse audio stop_details resumption
      annotations`.split(/\s+/),
   ),
 );
@@ -45,6 +46,9 @@ const FAILED_NATIVE_REASON =
 /** Stands for a long value. */
 const LONG = "...";
 const OPEN_OBJECT: number = 123;
+const SPACE: number = 32;
+const BACKSLASH: number = 92;
+const BLANK_ESCAPES: Uint8Array = latin1Bytes("nrt");
 export const OUTLINE_DEPTH_MAX = 7;
 
 /** Whether a text, list or object has content. Servers written in Go send objects of empty values. */
@@ -93,8 +97,9 @@ export function outline(body: Uint8Array, span: Span, keepsText: boolean, depth 
   const short = shortValue(body, span);
   if (short !== undefined) return short;
   if (depth > OUTLINE_DEPTH_MAX) return LONG;
-  if (keepsText && typeOf(body, span) === "string") {
-    return parseJson(body.subarray(span.start, span.end));
+  if (typeOf(body, span) === "string") {
+    if (keepsText) return parseJson(body.subarray(span.start, span.end));
+    return isBlankString(body, span) ? " " : LONG;
   }
   const entries = membersOf(body, span, FIELDS_MAX)?.map((
     member,
@@ -103,6 +108,15 @@ export function outline(body: Uint8Array, span: Span, keepsText: boolean, depth 
   return elementsOf(body, span, depth === 0 ? INPUTS_MAX : FIELDS_MAX)?.map((each) =>
     outline(body, each, keepsText, depth + 1)
   ) ?? LONG;
+}
+
+/** Whether a valid JSON string has only spaces, tabs and line breaks. */
+function isBlankString(body: Uint8Array, { start, end }: Span): boolean {
+  let at: number = start + 1;
+  while (body[at] === SPACE || body[at] === BACKSLASH && BLANK_ESCAPES.includes(body[at + 1])) {
+    at += body[at] === SPACE ? 1 : 2;
+  }
+  return at === end - 1;
 }
 
 function outlineMember(

@@ -1,6 +1,7 @@
 // What a request demands of a generated answer. A client repeats its request if the answer breaks
 // these terms, so such an answer must not hit.
 import { Buffer } from "node:buffer";
+import { latin1 } from "../../bytes/latin1.ts";
 import {
   elementsOf,
   membersOf,
@@ -22,6 +23,10 @@ export interface AnswerTerms {
   readonly mayBeCut: boolean;
   /** The top-level fields that the answer's JSON needs, or null if its text need not be JSON. */
   readonly jsonFields: readonly string[] | null;
+  /** Whether the request is a conversation. White space may be the right completion of a prompt. */
+  readonly isChat: boolean;
+  /** The names under which a tool may be called, or null if the request does not show them all. */
+  readonly toolNames: readonly string[] | null;
   readonly needsCall: boolean;
   /** The tool that has to be called, if the request names one. */
   readonly calledTool: string | null;
@@ -29,10 +34,15 @@ export interface AnswerTerms {
   readonly toolFields: readonly (readonly [tool: string, fields: readonly string[]])[];
 }
 
+/** Raise it when the terms become stricter, so that stored answers are checked again. */
+export const TERMS_VERSION: number = 2;
+
 export const NO_TERMS: AnswerTerms = {
   hasLimit: false,
   mayBeCut: true,
   jsonFields: null,
+  isChat: false,
+  toolNames: null,
   needsCall: false,
   calledTool: null,
   toolFields: [],
@@ -53,6 +63,9 @@ const ARGUMENT_SCHEMAS: readonly FieldPath[] = [
   "inputSchema.json", // Bedrock
 ];
 const REQUIRING_MODE: RegExp = /^(?:required|any)$/i;
+const CONVERSATIONS: readonly string[] = ["messages", "message", "contents", "input"];
+/** A field `name` with its string. Providers limit the name of a tool to at most 128 characters. */
+const NAME_FIELD: RegExp = /"name"\s{0,16}:\s{0,16}("(?:[^"\\]|\\.){1,256}")/g;
 
 export function termsOf(request: ParsedBody, generation: Generation | undefined): AnswerTerms {
   if (generation === undefined) return NO_TERMS;
@@ -77,6 +90,8 @@ export function termsOf(request: ParsedBody, generation: Generation | undefined)
     jsonFields: asksForJson(request, generation)
       ? requiredFields(request, generation.jsonSchema)
       : null,
+    isChat: CONVERSATIONS.some((name) => fields?.has(name)),
+    toolNames: hasUnlistedTools(request, generation) ? null : namesIn(body),
     needsCall: isRequired || calledTool !== null,
     calledTool,
     toolFields: declared
@@ -89,6 +104,27 @@ export function termsOf(request: ParsedBody, generation: Generation | undefined)
 /** Whether a value with the fields `given` lacks a required one. Null means that they are unknown. */
 export function lacksField(given: readonly string[] | null, required: readonly string[]): boolean {
   return given !== null && !new Set(required).isSubsetOf(new Set(given));
+}
+
+function hasUnlistedTools(request: ParsedBody, generation: Generation): boolean {
+  const { storedContext = [], toolSets, tools = "tools" } = generation;
+  const { body } = request;
+  return storedContext.some((path) => isFilled(body, spanAt(request, path))) ||
+    toolSets !== undefined && objectsAt(body, spanAt(request, tools))
+      .some(({ fields }) => toolSets.some((name) => fields!.has(name)));
+}
+
+/**
+ * Returns the values of all fields `name`, or null if there are too many. In every API they include
+ * the request's tools, and those that earlier turns have added or called.
+ */
+function namesIn(body: Uint8Array): string[] | null {
+  const strings: Set<string> = new Set();
+  for (const [, string] of latin1(body).matchAll(NAME_FIELD)) {
+    if (strings.add(string).size > FIELDS_MAX) return null;
+  }
+  return [...strings].map((string) => parseJson(Buffer.from(string, "latin1")))
+    .filter((name) => typeof name === "string");
 }
 
 function asksForJson(request: ParsedBody, { jsonFormat }: Generation): boolean {

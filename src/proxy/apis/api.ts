@@ -100,6 +100,10 @@ export interface Generation {
   readonly tools?: FieldPath;
   /** The items or blocks that add tools inside a conversation, and the paths of those tools. */
   readonly addedTools?: { readonly types: readonly string[]; readonly paths: readonly FieldPath[] };
+  /** The fields that refer to earlier turns or a prompt on the server, which may offer tools. */
+  readonly storedContext?: readonly FieldPath[];
+  /** The members of a tool that stand for functions whose names the request does not list. */
+  readonly toolSets?: readonly string[];
   /** The limit on tokens, if a limit of 0 only warms the server's prompt cache. */
   readonly warmingLimit?: FieldPath;
   /** The only fields of a tool that the client runs, if tools have no `type`. */

@@ -75,6 +75,7 @@ const ANTHROPIC: Generation = {
   goodReasons: ["end_turn", "stop_sequence", "tool_use", "refusal"],
   lastEvent: "message_stop",
 };
+const GEMINI_TOOL_SETS: readonly string[] = ["computerUse", "computer_use"];
 const GEMINI: Generation = {
   temperature: inGeminiConfig("temperature"),
   choiceCount: inGeminiConfig("candidateCount", "candidate_count"),
@@ -88,7 +89,9 @@ const GEMINI: Generation = {
     ["functionCallingConfig", "function_calling_config"].map((name) => `${config}.${name}`)
   ),
   callFormat: "gemini",
-  toolFields: ["functionDeclarations", "function_declarations", "computerUse", "computer_use"],
+  toolFields: ["functionDeclarations", "function_declarations", ...GEMINI_TOOL_SETS],
+  toolSets: GEMINI_TOOL_SETS,
+  storedContext: ["cachedContent", "cached_content"],
   choices: "candidates",
   reason: "finishReason",
   goodReasons: ["stop"],
@@ -213,6 +216,7 @@ export const APIS: readonly Api[] = [{
     toolChoice: ["tool_choice"],
     callFormat: "responses",
     addedTools: { types: ["additional_tools", "tool_search_output"], paths: ["input.tools"] },
+    storedContext: ["previous_response_id", "prompt"],
     mayBeKept: true,
     reason: "status",
     goodReasons: ["completed"],

@@ -24,6 +24,8 @@ export class ChoiceOutput {
   hasNonText: boolean = false;
   /** Whether it lists searches or tools that the model server has run. */
   listsTools: boolean = false;
+  /** Whether its text, if any, is only white space. */
+  isBlank: boolean = true;
   #hasText: boolean = false;
   /** The text of the last message so far, if it is kept. The answer's size limits it. */
   #text: string = "";
@@ -57,6 +59,7 @@ export class ChoiceOutput {
   #note(value: JsonObject | string): void {
     if (typeof value === "string") {
       this.#hasText ||= value !== "";
+      this.isBlank &&= value.trim() === "";
       return;
     }
     this.hasRefusal ||= Boolean(value.refusal);

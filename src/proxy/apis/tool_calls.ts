@@ -5,13 +5,13 @@
 import { Buffer } from "node:buffer";
 import { jsonErrorOffset } from "../../bytes/json_syntax.ts";
 import { isObject } from "../messages/json_spans.ts";
-import { fieldNames } from "./answer_content.ts";
+import { fieldNames, hasValue } from "./answer_content.ts";
 import { lacksField } from "./answer_terms.ts";
 import type { JsonObject } from "./api.ts";
 
 interface ToolCall {
-  /** Empty if it is not known. */
-  name: string;
+  /** Null if it is not known, as for a tool that the model server runs. */
+  name: string | null;
   /** The arguments so far, if they arrive as text. */
   text: string;
   /** The names of the arguments while there is no text, or null if they are not known. */
@@ -36,8 +36,11 @@ export class ToolCalls {
     else if (Array.isArray(output)) output.forEach((each, at) => this.#readItem(at, each));
     else if (isObject(delta)) this.#readDelta(index, delta);
     else if (isObject(message)) {
-      this.#add(LEGACY, message.function_call);
-      for (const call of objectsIn(message.tool_calls)) this.#add(Symbol(), call.function);
+      if (hasValue(message.function_call)) this.#add(LEGACY, message.function_call);
+      for (const call of objectsIn(message.tool_calls)) {
+        this.#add(Symbol(), call.function);
+        this.#add(Symbol(), call.custom, null);
+      }
     } else if (isObject(part.content_block)) this.#readBlock(index, part.content_block);
     else {
       const { content } = Object(Object(output).message ?? part);
@@ -55,23 +58,34 @@ export class ToolCalls {
   /** Whether there are calls, and all are known to be of other tools than this. */
   areOfOtherTools(tool: string): boolean {
     const calls: ToolCall[] = [...this.#calls.values()].flat();
-    return calls.length > 0 && calls.every(({ name }) => name !== "" && name !== tool);
+    return calls.length > 0 && calls.every(({ name }) => name !== null && name !== tool);
+  }
+
+  /** Whether a call has an empty name, or one that is not among these. Null allows any tool. */
+  haveUnknownTool(tools: readonly string[] | null): boolean {
+    const known: ReadonlySet<string> | null = tools && new Set(tools);
+    return this.#calls.values().flatMap((calls) => calls)
+      .some(({ name }) => name === "" || name !== null && known?.has(name) === false);
   }
 
   /** Whether a call lacks one of the arguments that are listed for its tool. Call it at the end. */
   lackField(fieldsByTool: ReadonlyMap<string, readonly string[]>): boolean {
     return this.#calls.values().flatMap(withoutFragments).some(({ name, text, fields }) => {
-      const required: readonly string[] | undefined = fieldsByTool.get(name);
+      const required: readonly string[] | undefined = name === null
+        ? undefined
+        : fieldsByTool.get(name);
       if (required === undefined) return false;
       return lacksField(text === "" ? fields : fieldNames(Buffer.from(text)), required);
     });
   }
 
   #readItem(index: unknown, item: unknown): void {
-    if (!isObject(item) || item.type !== "function_call") return;
-    this.#set(index, item);
+    if (!isObject(item)) return;
+    if (item.type === "function_call") this.#set(index, item);
+    else if (item.type === "custom_tool_call") this.#add(index, item, null);
+    else return;
     // A tool in a namespace is not the request's tool of that name.
-    if (item.namespace) this.#last(index).name = "";
+    if (item.namespace) this.#last(index).name = null;
   }
 
   #readBlock(index: unknown, { type, name, input, toolUse, functionCall }: JsonObject): void {
@@ -86,11 +100,12 @@ export class ToolCalls {
   #readDelta(index: unknown, delta: JsonObject): void {
     this.#append(index, delta.partial_json); // Anthropic
     this.#continue(index, Object(delta.message).tool_calls?.function); // Cohere
-    this.#continue(LEGACY, delta.function_call);
+    if (hasValue(delta.function_call)) this.#continue(LEGACY, delta.function_call);
     for (const call of objectsIn(delta.tool_calls)) this.#readFragment(call);
   }
 
-  #readFragment({ index, id, function: called }: JsonObject): void {
+  #readFragment({ index, id, function: called, custom }: JsonObject): void {
+    if (isObject(custom) && custom.name) this.#add(index, custom, null);
     if (!isObject(called)) return;
     // Some servers give all calls one index, or none. Others name the call in each event, with any ID.
     const isNew: boolean = id ? id !== this.#ids.get(index) : typeof index !== "number";
@@ -104,7 +119,7 @@ export class ToolCalls {
   #add(index: unknown, called: unknown, given: unknown = Object(called).arguments): void {
     if (!isObject(called)) return;
     this.#calls.getOrInsert(index, []).push({
-      name: typeof called.name === "string" ? called.name : "",
+      name: typeof called.name === "string" ? called.name : null,
       text: typeof given === "string" && given === called.arguments ? given : "",
       fields: given === null ? null : Object.keys(isObject(given) ? given : {}),
     });
@@ -127,7 +142,7 @@ export class ToolCalls {
   }
 
   #last(index: unknown): ToolCall {
-    return this.#calls.getOrInsertComputed(index, () => [{ name: "", text: "", fields: [] }])
+    return this.#calls.getOrInsertComputed(index, () => [{ name: null, text: "", fields: [] }])
       .at(-1)!;
   }
 }

@@ -127,6 +127,8 @@ const decodableAmong = memoized((value: string): string => {
 
 export interface CacheDirectives {
   readonly noStore: boolean;
+  /** Whether an answer, or some of its headers, are for one user. */
+  readonly isPrivate: boolean;
   readonly onlyIfCached: boolean;
   /** Whether to call the model even if an answer is cached or an equal call is running. */
   readonly refreshes: boolean;
@@ -139,10 +141,11 @@ export interface CacheDirectives {
 }
 
 const NO_DIRECTIVES = parseDirectives("");
+const directivesOf: (value: string) => CacheDirectives = memoized(parseDirectives);
 
 export function cacheDirectives(headers: readonly Header[]): CacheDirectives {
   const value = headerValue(headers, "cache-control");
-  return value === undefined ? NO_DIRECTIVES : parseDirectives(value);
+  return value === undefined ? NO_DIRECTIVES : directivesOf(value);
 }
 
 export function parseDirectives(value: string): CacheDirectives {
@@ -150,6 +153,7 @@ export function parseDirectives(value: string): CacheDirectives {
   const maxAgeS = secondsOf(items, /^max-age="?(\d+)"?$/) ?? Infinity;
   return {
     noStore: items.includes("no-store"),
+    isPrivate: items.some((item) => item === "private" || item.startsWith("private=")),
     onlyIfCached: items.includes("only-if-cached"),
     refreshes: items.includes("no-cache") || maxAgeS === 0,
     maxAgeS,

@@ -36,6 +36,8 @@ const JSON_TYPE = /^application\/json/i;
 const FAILED_REASONS: readonly string[] = ["abort", "error", "failed"];
 /** Reasons that promise output. A token limit, a filter or a stop sequence may leave none. */
 const OUTPUT_REASONS = /^(?:stop|end_turn|completed?|eos(?:_token)?|tool_\w+|function_call)$/;
+/** Reasons that promise a tool call. */
+const CALL_REASONS: RegExp = /^(?:tool_\w+|function_call)$/;
 const REASON_LENGTH_MAX = 64;
 const FAILED_EVENTS: readonly unknown[] = ["error", "response.failed"];
 /** It may be split too. */
@@ -46,7 +48,16 @@ export const DONE = "[DONE]";
 export type StreamEnd = "event" | "choices" | "usage";
 
 /** Why a retry of a complete answer may do better: these are the `UnstoredReason`s of its content. */
-export type Doubt = "refused" | "empty" | "not-json" | "tools" | "cut" | "no-call" | "no-field";
+export type Doubt =
+  | "refused"
+  | "empty"
+  | "not-json"
+  | "tools"
+  | "cut"
+  | "blank"
+  | "no-call"
+  | "unknown-tool"
+  | "no-field";
 
 interface Choice {
   /** Empty until the choice has finished. */
@@ -69,6 +80,8 @@ export class AnswerCheck {
   doubt: Doubt | null = null;
   /** Whether the final event, after which clients stop reading, has arrived. */
   hasLastEvent = false;
+  /** Whether the body is JSON of which no shorter part is valid. */
+  #isClosedJson: boolean = false;
   /** Whether the model server says that it keeps the response. Null until a response is read. */
   isKept: boolean | null = null;
   /** The answer's finish reason as JSON, if it is not known. */
@@ -119,6 +132,11 @@ export class AnswerCheck {
     return this.#feed !== null;
   }
 
+  /** Whether a complete answer's own format shows that nothing more was to follow. */
+  get showsEnd(): boolean {
+    return this.hasLastEvent || this.#isClosedJson;
+  }
+
   get tokens(): number {
     return tokenCount(this.#api, this.#usage);
   }
@@ -166,6 +184,7 @@ export class AnswerCheck {
     if (this.#api === LISTED && !JSON_TYPE.test(this.#type)) return true;
     const short = shortValue(body, span);
     if (short === undefined && jsonErrorOffset(body) >= 0) return false;
+    this.#isClosedJson = typeof short !== "number";
     if (!generation && typeOf(body, span) === "array") return outputs?.includes("") ?? true;
     const answer = short ??
       (hasVectors ? parseJson(body) : outline(body, span, this.#terms.jsonFields !== null));
@@ -195,6 +214,7 @@ export class AnswerCheck {
 
   #doubtAbout({ reason, output, calls }: Choice): Doubt | null {
     const { hasLimit, mayBeCut, jsonFields, needsCall, calledTool, toolFields } = this.#terms;
+    const { isChat, toolNames } = this.#terms;
     const isCut = LIMIT_REASONS.includes(reason);
     if (output.hasRefusal || REFUSED_REASONS.includes(reason)) return "refused";
     if (output.listsTools) return "tools";
@@ -203,10 +223,14 @@ export class AnswerCheck {
     if (isCut && !mayBeCut) return "cut";
     if (output.hasNonText) {
       if (calledTool !== null && calls.areOfOtherTools(calledTool)) return "no-call";
+      if (calls.haveUnknownTool(toolNames)) return "unknown-tool";
       return calls.lackField(new Map(toolFields)) ? "no-field" : null;
     }
-    if (needsCall) return "no-call";
-    if (jsonFields === null) return null;
+    if (needsCall || CALL_REASONS.test(reason)) return "no-call";
+    if (jsonFields === null) {
+      const needsText: boolean = isChat && OUTPUT_REASONS.test(reason) && !output.hasScores;
+      return needsText && output.isBlank ? "blank" : null;
+    }
     const json = output.json();
     if (json === null) return "not-json";
     return lacksField(fieldNames(json), jsonFields) ? "no-field" : null;

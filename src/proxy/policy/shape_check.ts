@@ -18,12 +18,12 @@ export function readShaped(
   { headers, isCloseDelimited }: AnswerHead,
   body: Uint8Array,
   format: string,
-): JsonObject | "shape" | "incomplete" | "stream" | "size" {
+): JsonObject | "shape" | "incomplete" | "unframed" | "stream" | "size" {
   const type = headerValue(headers, "content-type") ?? "";
   if (body.length === 0) return "incomplete";
   if (mediaType?.test(type) && (mediaFormats?.includes(format) ?? true)) {
     // Only the transport can show that such a body is whole.
-    if (isCloseDelimited) return "incomplete";
+    if (isCloseDelimited) return "unframed";
     const mayBeEmpty = isEmpty !== undefined && body.length <= SHAPED_BYTES_MAX;
     return mayBeEmpty && isEmpty(utf8Text(body, 0, body.length)) ? "incomplete" : {};
   }

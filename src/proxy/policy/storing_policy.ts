@@ -4,11 +4,12 @@ import type { UnstoredReason } from "../../telemetry/proxy_reasons.ts";
 import type { AnswerTerms } from "../apis/answer_terms.ts";
 import { apiNamed, LISTED } from "../apis/api_table.ts";
 import type { CacheKeys } from "../keys/cache_key.ts";
-import { cacheDirectives, headerValue, listItems } from "../messages/proxy_headers.ts";
+import { cacheDirectives, type Header, headerValue, listItems } from "../messages/proxy_headers.ts";
 import { isStreamType } from "../messages/stream_types.ts";
 import type { ProxyLog } from "../outcomes/proxy_log.ts";
 import type { HitLimits } from "../store/cache_entry.ts";
 import type { AnswerHead, UpstreamRequest } from "../upstream/upstream.ts";
+import { hasCredential } from "../versions/scopes.ts";
 import { AnswerCheck, type StreamEnd } from "./answer_check.ts";
 import { isUntypedStream } from "./listed_answers.ts";
 import type { ProvenPaths } from "./proven_paths.ts";
@@ -54,12 +55,27 @@ export function storingObstacle(
 ): UnstoredReason | null {
   const { status, headers } = head;
   if (status !== 200) return "status";
-  const { noStore } = cacheDirectives(headers);
-  if (noStore && !(parts.ignoresNoStore ?? ALWAYS_NO_STORE.test(request.url))) return "no-store";
+  if (cacheDirectives(headers).noStore && !ignoresNoStore(parts, request)) return "no-store";
+  if (isPrivate(parts, request, headers)) return "private";
   if ((headerValue(headers, "content-encoding") ?? "identity") !== "identity") return "encoding";
   const varies = unkeyedVary(parts, head)
     .some((name) => name === "*" || headerValue(request.headers, name) !== undefined);
   return varies ? "vary" : null;
+}
+
+/** Whether an answer with these headers is for one user, although its key is that of any client. */
+export function isPrivate(
+  parts: StoringParts,
+  request: UpstreamRequest,
+  answerHeaders: readonly Header[],
+): boolean {
+  return cacheDirectives(answerHeaders).isPrivate &&
+    !hasCredential(request.url, parts.keys.headers.of(request.headers)) &&
+    !ignoresNoStore(parts, request);
+}
+
+function ignoresNoStore(parts: StoringParts, { url }: UpstreamRequest): boolean {
+  return parts.ignoresNoStore ?? ALWAYS_NO_STORE.test(url);
 }
 
 /** Returns the limits that an answer's headers, and the expiry of its content, put on its hits. */
@@ -144,6 +160,7 @@ export class AnswerInspection {
       );
     }
     if (!isComplete) return "incomplete";
+    if (head.isCloseDelimited && !check.showsEnd) return "unframed";
     if (check.isKept && this.request.needsOwnState) return "stateful";
     return this.#retryReason;
   }

@@ -54,8 +54,11 @@ export interface AnswerDescription extends Description {
   named?: string;
   /** Set if the model server keeps the answer under its ID, which any client may delete. */
   readonly isKept?: true;
-  /** Set if a generated answer is known to meet its request's terms. Absent up to 0.11.0. */
-  readonly meetsTerms?: true;
+  /**
+   * The `TERMS_VERSION` by which a generated answer meets its request's terms. It is absent up to
+   * 0.11.0, and true up to 0.13.0.
+   */
+  readonly meetsTerms?: number | true;
   /** Set if the model server has fetched an input from a URL. */
   readonly isAboutUrl?: true;
   /** Set if an answer on a listed path had a Content-Length, but no Content-Type. */

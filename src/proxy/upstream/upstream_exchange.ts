@@ -200,6 +200,8 @@ export class UpstreamExchange implements Exchange, TransportUser, Swept {
       headers,
       lengthBytes: isEmpty ? 0 : Infinity,
       encodedBytes: head.lengthBytes,
+      // The decoder fails unless the compressed data has its own end.
+      isCloseDelimited: head.isCloseDelimited && this.#decoder === null,
     };
   }
 

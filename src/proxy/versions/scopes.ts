@@ -21,7 +21,7 @@ export function mayIdentify([name]: Header): boolean {
   return name !== "content-type" && name !== "accept" && !namesSample(name);
 }
 
-/** Takes the headers of `HashedHeaders.withCredentials()`, which lack the cookies of load balancers. */
+/** Takes headers that `HashedHeaders` has selected, which lack the cookies of load balancers. */
 export function hasCredential(url: string, headers: readonly Header[]): boolean {
   return QUERY_KEY.test(url) || headers.some(([name]) => CREDENTIALS.test(name));
 }

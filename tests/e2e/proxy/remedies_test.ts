@@ -70,6 +70,7 @@ const VARIED: Conduct = {
   ...asking(CHAT, chat("a"), { baggage: "a" }),
   ...answering(GOOD, { vary: "baggage" }),
 };
+const PRIVATE: Conduct = answering(GOOD, { "cache-control": "private" });
 const UNSTEADY: Conduct = {
   answer: (call) => sendJson(call, wholeAnswer("chat/completions", "id", [`${call.number}`])),
   pauseDays: 0.1,
@@ -143,6 +144,12 @@ const REMEDIES: readonly Remedy[] = [
   ["unstored-stateful", "opt in", KEPT, flagged("--proxy-cache-sampled")],
   ["unstored-no-store", "--proxy-ignore-no-store",
     answering(GOOD, { "cache-control": "no-store" }), flagged("--proxy-ignore-no-store")],
+  ["unstored-private", "send an API key", PRIVATE, asking(CHAT, chat("a"), { authorization: "a" })],
+  ["unstored-private", "--proxy-ignore-no-store", PRIVATE, flagged("--proxy-ignore-no-store")],
+  ["unstored-unframed", "or chunks", {
+    ...asking("/own", {}), ...flagged("--proxy-cache-path", "/own"),
+    answer: ({ response }) => response.socket!.end("HTTP/1.1 200 OK\r\ncontent-type: text/csv\r\n\r\n1"),
+  }, answering([1], { "content-type": "text/csv" })],
   ["unstored-encoding", "or none", answering(GOOD, { "content-encoding": "own" }), answering(GOOD)],
   ["unstored-stream", "turn streaming off",
     answering(GOOD, { "content-type": "application/json-seq" }), answering(GOOD)],

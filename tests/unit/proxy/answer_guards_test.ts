@@ -53,7 +53,7 @@ Deno.test("media and streams are stored only if they are known to be whole", () 
     read("text/event-stream", events.map((data) => `data: ${data}\n\n`).join(""));
   assert.deepEqual(read("audio/wav", "RIFF"), {});
   assert.equal(read("audio/wav", ""), "incomplete");
-  assert.equal(read("audio/wav", "RIFF", true), "incomplete");
+  assert.equal(read("audio/wav", "RIFF", true), "unframed");
   assert.deepEqual(readEvents('{"type":"done"}', "[DONE]"), { type: "done" });
   assert.equal(readEvents('{"type":"delta"}'), "stream");
   assert.equal(readEvents('{"error":"lost"}', '{"type":"done"}'), "stream");

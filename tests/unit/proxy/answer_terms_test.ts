@@ -1,9 +1,14 @@
 // Answers that break their request's terms are not stored, in each API's format, whole or streamed.
 import assert from "node:assert/strict";
-import { termsOf } from "../../../src/proxy/apis/answer_terms.ts";
-import { APIS } from "../../../src/proxy/apis/api_table.ts";
+import { isUnfit } from "../../../src/proxy/answers/earlier_entries.ts";
+import { TERMS_VERSION, termsOf } from "../../../src/proxy/apis/answer_terms.ts";
+import { apiNamed, APIS } from "../../../src/proxy/apis/api_table.ts";
 import { fieldsOf } from "../../../src/proxy/apis/request_kind.ts";
+import { parseDirectives } from "../../../src/proxy/messages/proxy_headers.ts";
 import { AnswerCheck } from "../../../src/proxy/policy/answer_check.ts";
+import type { CacheableRequest } from "../../../src/proxy/policy/cacheable_request.ts";
+import type { StoringParts } from "../../../src/proxy/policy/storing_policy.ts";
+import { FIELDS_MAX } from "../../../src/proxy/resources/proxy_limits.ts";
 import { VersionSimulation } from "../../support/proxy/simulation/version_simulation.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
@@ -26,6 +31,8 @@ interface Format {
 const LONG: string = "x".repeat(10_000);
 const schema: object = { type: "object", description: LONG, required: ["label"] };
 const NAMED: object = { name: "file" };
+/** Any field `name` counts as a tool's, wherever an API has it. */
+const NAMING_OTHER: object = { history: [NAMED, { name: "other" }] };
 const CHAT_TOOLS: object = {
   tools: [{ type: "function", function: { ...NAMED, parameters: schema } }],
 };
@@ -101,7 +108,7 @@ const FORMATS: readonly Format[] = [CHAT, {
   },
 }, {
   path: "/v1/responses",
-  base: { temperature: 0 },
+  base: { temperature: 0, input: "a" },
   asJson: { text: { format: { type: "json_schema", schema } } },
   tools: { tools: [{ type: "function", ...NAMED, parameters: schema }] },
   choices: [{ tool_choice: "required" }, { tool_choice: { type: "function", ...NAMED } }],
@@ -213,15 +220,32 @@ for (const format of FORMATS) {
       await expect(format, tools, call("file", { a: value }), "no-field");
     }
     await expect(format, asJson, text('["label"]'), "no-field");
-    await expect(format, tools, [...call("other", {}), ...text("a")], "hit");
+    await expect(
+      format,
+      { ...tools, ...NAMING_OTHER },
+      [...call("other", {}), ...text("a")],
+      "hit",
+    );
+  });
+
+  Deno.test(`an answer at ${path} calls only offered tools, and has more than white space`, async () => {
+    const input: object = { label: LONG };
+    for (const name of ["", "other", "file<|channel|>"]) {
+      await expect(format, tools, call(name, input), "unknown-tool");
+    }
+    await expect(format, {}, call("file", input), "unknown-tool");
+    await expect(format, {}, [...text("\n\n"), ...text(" \t\r\n".repeat(2000))], "blank");
+    await expect(format, {}, [...text("\na"), ...text(`${" ".repeat(5000)}"`)], "hit");
+    await expect(format, limit, text("\n", true), "hit");
   });
 
   Deno.test(`an answer at ${path} needs a required call, and is cut only as asked`, async () => {
     for (const choice of choices) {
       await expect(format, choice, text("a"), "no-call");
-      await expect(format, choice, call("file", {}), "hit");
+      const offering: object = { ...choice, ...NAMING_OTHER };
+      await expect(format, offering, call("file", {}), "hit");
       const isNamed: boolean = JSON.stringify(choice).includes("file");
-      await expect(format, choice, call("other", {}), isNamed ? "no-call" : "hit");
+      await expect(format, offering, call("other", {}), isNamed ? "no-call" : "hit");
     }
     await expect(format, {}, text("a", true), "cut");
     await expect(format, { ...choices[0], ...limit }, text("a", true), "hit");
@@ -250,10 +274,94 @@ Deno.test("a call is not judged by another tool's schema, or by a part of its ar
   await expect(gemini, gemini.tools, geminiOf({ functionCall }, "STOP"), "hit");
 });
 
+Deno.test("a tool of an earlier turn, or one that the request cannot list, may be called", async () => {
+  const [responses, messages, gemini] = ["/v1/responses", "/v1/messages", "/m:generateContent"]
+    .map((path) => FORMATS.find((format) => format.path === path)!);
+  const tool: object = { name: "größe" };
+  const cases: [Format, object][] = [
+    [CHAT, { messages: [{ tool_calls: [{ id: "a", function: tool }] }] }],
+    [messages, {
+      messages: [{ content: [{ type: "tool_addition", tool: { definition: tool } }] }],
+    }],
+    [responses, { input: [{ type: "additional_tools", tools: [{ type: "function", ...tool }] }] }],
+    [responses, { previous_response_id: "a" }],
+    [responses, { prompt: { id: "a" } }],
+    [gemini, { cachedContent: "a" }],
+    [gemini, { tools: [{ computerUse: {} }] }],
+    [CHAT, { messages: Array.from({ length: FIELDS_MAX + 1 }, (_, i) => ({ name: `${i}` })) }],
+  ];
+  for (const [format, fields] of cases) {
+    await expect(format, fields, format.call("größe", {}), "hit");
+    await expect(format, fields, format.call("", {}), "unknown-tool");
+  }
+  await expect(
+    CHAT,
+    { messages: [{ content: JSON.stringify(tool) }] },
+    CHAT.call("größe", {}),
+    "unknown-tool",
+  );
+  const search: object = { type: "server_tool_use", name: "search", input: {} };
+  await expect(
+    messages,
+    {},
+    messageOf(search, "end_turn", search, [{ partial_json: "{}" }]),
+    "hit",
+  );
+});
+
+Deno.test("a custom tool has to be offered too, and an empty function_call is no call", async () => {
+  const responses: Format = FORMATS.find(({ path }) => path === "/v1/responses")!;
+  const custom: object = { ...NAMED, input: LONG };
+  const message: object = { tool_calls: [{ index: 0, custom }] };
+  const cases: [Format, Answer[]][] = [
+    [CHAT, chatOf(message, "tool_calls", message)],
+    [responses, responseOf({ type: "custom_tool_call", ...custom })],
+  ];
+  for (const [format, answers] of cases) {
+    await expect(format, { tools: [{ type: "custom", ...NAMED }] }, answers, "hit");
+    await expect(format, {}, answers, "unknown-tool");
+  }
+  const padded: object = { ...message, function_call: { name: "", arguments: "" } };
+  await expect(CHAT, CHAT_TOOLS, chatOf(padded, "tool_calls", padded), "hit");
+});
+
+Deno.test("a finish reason that announces a tool call needs one", async () => {
+  const messages: Format = FORMATS.find(({ path }) => path === "/v1/messages")!;
+  const message: object = { content: "a", tool_calls: [] };
+  for (const reason of ["tool_calls", "function_call"]) {
+    await expect(CHAT, CHAT_TOOLS, chatOf(message, reason, message), "no-call");
+  }
+  const block: object = { text: "a" };
+  await expect(messages, messages.tools, messageOf(block, "tool_use", {}, [block]), "no-call");
+});
+
+Deno.test("white space may complete a prompt, end at a stop sequence, or have scores", async () => {
+  const completions: Format = { ...CHAT, path: "/v1/completions", base: { temperature: 0 } };
+  const choice: object = { text: "\n", finish_reason: "stop" };
+  await expect(completions, { prompt: "a" }, [{ choices: [choice] }], "hit");
+  await expect(CHAT, {}, chatOf({ content: " " }, "stop_sequence", { content: " " }), "hit");
+  await expect(CHAT, {}, [{ choices: [{ ...choice, logprobs: { content: [1] } }] }], "hit");
+});
+
+Deno.test("an entry that has met the terms of 0.13.0 is checked again", () => {
+  const body: Uint8Array = new TextEncoder().encode(JSON.stringify(CHAT.base));
+  const api = apiNamed("OpenAI completions");
+  const request = { api, body, fields: fieldsOf(body), directives: parseDirectives("") };
+  const isUnfitWith = (content: string, meetsTerms: number | true): boolean =>
+    isUnfit({} as StoringParts, request as CacheableRequest, content, {
+      description: { storedAtMs: 1, tokens: 0, modelMs: 0, headers: [], meetsTerms },
+      body: new TextEncoder().encode(JSON.stringify(CHAT.text(content)[0])),
+    });
+  assert.deepEqual([isUnfitWith("a", true), isUnfitWith(" ", true)], [false, true]);
+  assert.equal(isUnfitWith(" ", TERMS_VERSION), false);
+});
+
 Deno.test("a stored answer that breaks the terms is replaced, but still serves a replay", async () => {
   const cases: [fields: object, bad: Answer[], good: Answer[]][] = [
     [CHAT.asJson, CHAT.text("{}"), CHAT.text('{"label":1}')],
-    [CHAT.choices[0], CHAT.text("a"), CHAT.call("label", {})],
+    [{ ...CHAT.choices[0], ...CHAT_TOOLS }, CHAT.text("a"), CHAT.call("file", { label: 1 })],
+    [CHAT_TOOLS, CHAT.call("other", {}), CHAT.text("label")],
+    [{}, CHAT.text(" "), CHAT.text("label")],
     [{}, CHAT.text("a", true), CHAT.text("label")],
   ];
   for (const [fields, bad, good] of cases) {

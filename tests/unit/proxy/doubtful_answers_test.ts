@@ -281,9 +281,30 @@ for (const exchange of [asking({}), embedding(["a", "b"])]) {
     assert.equal(await s.post(request), "hit");
   });
 
+  Deno.test(`a private answer at ${path} is stored only if its key covers a credential`, async () => {
+    const keyed: object = { authorization: "Bearer a" };
+    const cases: [directive: string, headers: object, outcomes: string, ...flags: string[]][] = [
+      ["Private", { "x-real-ip": "a" }, "miss miss"],
+      ['max-age=9, private="x-user"', {}, "miss miss"],
+      ["private", { cookie: "AWSALB=a" }, "miss miss"],
+      ["private", keyed, "miss miss", "--proxy-ignore-header", "authorization"],
+      ["private", keyed, "miss hit"],
+      ["private", { cookie: "session=a" }, "miss hit"],
+      ["private", {}, "miss hit", "--proxy-ignore-no-store"],
+    ];
+    for (const [directive, headers, outcomes, ...flags] of cases) {
+      using s = answering(["cache-control", directive], ...flags);
+      assert.equal(await twice(s, request, headers), outcomes, JSON.stringify([headers, flags]));
+      assert.equal(s.last.cacheStatus.includes("detail=private"), outcomes === "miss miss");
+    }
+    using s = answering(["cache-control", "private"]);
+    s.path += "?key=a";
+    assert.equal(await twice(s, request), "miss hit");
+  });
+
   Deno.test(`a positive max-age in an answer ends its hits at ${path}`, async () => {
     const cases: [directive: string, outcome: string, ...flags: string[]][] = [
-      ["private, max-age=10", "miss"],
+      ["public, max-age=10", "miss"],
       ["max-age=10", "miss", "--proxy-ttl", "7d"],
       ["max-age=0", "hit"],
       ["max-age=10", "hit", "--proxy-ttl", "0"],
@@ -307,4 +328,37 @@ Deno.test("an answer that varies is not shared with a request that has waited fo
   );
   await s.wait(1);
   assert.deepEqual(await Promise.all(outcomes), ["miss", "bypass"]);
+});
+
+Deno.test("a private answer is shared only with the waiting requests of its credential", async () => {
+  const exchange: Exchange = asking({});
+  const cases: [directive: string, headers: object, callCount: number][] = [
+    ["private", {}, 2],
+    ["private, no-store", {}, 2],
+    ["private", { authorization: "a" }, 1],
+  ];
+  for (const [directive, headers, callCount] of cases) {
+    using s = serving(exchange);
+    const calls: unknown[] = s.answerWith(() => exchange[2]);
+    s.headers.push(["cache-control", directive]);
+    s.delayMs = 100;
+    const outcomes: Promise<string>[] = [
+      s.start(exchange[1], headers),
+      s.start(exchange[1], headers),
+    ];
+    await s.wait(1);
+    await Promise.all(outcomes);
+    assert.equal(calls.length, callCount, directive);
+  }
+});
+
+Deno.test("a private answer that has been stored serves only a replay", async () => {
+  const exchange: Exchange = asking({});
+  using s = serving(exchange, "--proxy-ignore-no-store");
+  s.headers.push(["cache-control", "private"]);
+  assert.equal(await twice(s, exchange[1]), "miss hit");
+  await s.stop();
+  s.restart();
+  assert.equal(await s.post(exchange[1], { "cache-control": "only-if-cached" }), "hit");
+  assert.equal(await s.post(exchange[1]), "miss");
 });
