@@ -44,8 +44,13 @@ Deno.test("the proxy stores only right answers", async (t) => {
   await proxySteps(t, setup, {
     async "an answer is stored only with a known good finish reason, and the log names others once"() {
       const cases = [
-        ["chat/completions", '"stop"', ["length", "tool_calls", "EOS"], ["overload", "aborted"]],
-        ["messages", '"end_turn"', ["max_tokens", "tool_use"], ["overload", "pause_turn", null]],
+        ["chat/completions", '"stop"', ["length", "stop_sequence", "EOS"], ["overload", "aborted"]],
+        [
+          "messages",
+          '"end_turn"',
+          ["max_tokens", "stop_sequence"],
+          ["overload", "pause_turn", null],
+        ],
       ] as const;
       for (const [api, usual, good, bad] of cases) {
         for (const reason of [...good, ...bad]) {
