@@ -33,8 +33,7 @@ export async function importHashes(
   output: ToolOutput,
 ): Promise<void> {
   using line = new ProgressLine(output.progress);
-  const tree = await openTree(path, line);
-  using _tree = tree;
+  using tree = await openTree(path, line);
   const table = new ParquetDataset(path, output.warn, options.key?.columns, tree);
   if (!options.verify && !isAllowed(options, "parts")) refuseMissingParts(table);
   const source = new RowSource(table, options, line);
@@ -62,8 +61,7 @@ async function load(
   const { replace, ttl, prune } = options;
   const interruption = new AbortController();
   using _signals = onStopSignal(() => interruption.abort(new Error("the import was interrupted")));
-  const lock = prune ? await LoadLock.take(target, source.template) : null;
-  await using _lock = lock;
+  await using lock = prune ? await LoadLock.take(target, source.template) : null;
   target.beforeCall = async () => {
     interruption.signal.throwIfAborted();
     await lock?.renew();

@@ -40,8 +40,7 @@ export function tableCommand(output: ToolOutput): Command {
     async (names: string | string[], options: VersionOptions): Promise<void> => {
       const { TableClient } = await import("./table_client.ts");
       const operations = await import("./table_operations.ts");
-      const client = await TableClient.connect(options);
-      using _client = client;
+      using client = await TableClient.connect(options);
       await operations[operation](client, [names].flat(), output, options.version);
     };
   addLoad(add("load", "Load a Parquet file or folder as a new version, and serve it"), output);

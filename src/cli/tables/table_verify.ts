@@ -54,8 +54,7 @@ export async function verifyTable(
 ): Promise<void> {
   using client = await TableClient.connect(options);
   using line = new ProgressLine(output.progress);
-  const tree = await openTree(path, line);
-  using _tree = tree;
+  using tree = await openTree(path, line);
   while (true) {
     const manifest = await client.manifest(name);
     try {

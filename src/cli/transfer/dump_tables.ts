@@ -33,8 +33,7 @@ export async function restoreTables(
     const { name, database } = table;
     const copied = openOrReport(spool, table, skipped);
     if (copied === null || copied.versions.length === 0) return;
-    const claim = new LoadClaim(clientOf(host, database), name, randomId(), false);
-    await using _claim = claim;
+    await using claim = new LoadClaim(clientOf(host, database), name, randomId(), false);
     const damagedCount = await restoreTable(claim, copied, host.reportAlive).catch((error) => {
       throw new Error(`the table '${name}': ${(error as Error).message}`);
     });

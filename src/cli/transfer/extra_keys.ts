@@ -39,8 +39,7 @@ export async function findExtraKeys(
     choice.skip?.includes("tables") ? !isTableKey(key, 0, key.length) : !isTablePart(key);
   let count = 0, bytes = 0;
   for (const node of nodes) {
-    const scan = new ServerSource(node, { ...choice, filter });
-    using _scan = scan;
+    using scan = new ServerSource(node, { ...choice, filter });
     const reader = await scan.reader(), { keys } = reader;
     for (let database = await reader.find(), next; database !== null; database = next) {
       for (let i = 0; i < keys.count; i++, count++) {
@@ -64,8 +63,7 @@ export async function findExtraKeys(
 }
 
 function removeKeysOfFile(path: string, database: number, names: Set<string>): void {
-  const file = Deno.openSync(path, { read: true });
-  using _file = file;
+  using file = Deno.openSync(path, { read: true });
   const reader = new RdbFileReader((into) => file.readSync(into), false), nowMs = Date.now();
   while (names.size > 0 && reader.next()) {
     const isExpired = reader.expiresAtMs !== 0 && reader.expiresAtMs <= nowMs;

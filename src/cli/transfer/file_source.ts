@@ -159,8 +159,7 @@ export class FileSource implements ImportSource {
 
   async #storeLarge(store: StoreBatch): Promise<void> {
     const { key, expiresAtMs, database } = this.#reader, layout = this.#reader.layout!;
-    const spool = this.#takeSpool();
-    using _spool = spool;
+    using spool = this.#takeSpool();
     const read: ReadRange = this.#file.range ??
       ((start, end) => spool!.peek(start - layout.start, end - layout.start));
     try {

@@ -155,8 +155,7 @@ export class LiveSource implements ImportSource {
       // Ignore an error, because servers other than mayfly do not know this command.
       if (await countStrayKeys(node).catch(() => 0) === 0) continue;
       const choice = { ...this.options, filter: await strayKeyFilter(node) };
-      const strays = new ServerSource({ ...node, setup: READ_STRAY_KEYS }, choice);
-      using _strays = strays;
+      using strays = new ServerSource({ ...node, setup: READ_STRAY_KEYS }, choice);
       const reader = await strays.reader(),
         { keys } = reader,
         reason = `on ${node.name}, ${STRAY_KEY}`;

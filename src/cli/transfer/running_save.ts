@@ -14,8 +14,7 @@ const POLL_MS = 100;
  * Returns false if INFO does not show the server's saves.
  */
 export async function awaitRunningSave(node: Endpoint, onWait: () => void): Promise<boolean> {
-  const link = new RetryingConnection(node);
-  using _link = link;
+  using link = new RetryingConnection(node);
   const readState = async (): Promise<Record<"saving" | "forks", string | undefined>> => {
     const reply = await link.query(["INFO"]);
     const info = reply instanceof ErrorReply ? "" : String(reply);

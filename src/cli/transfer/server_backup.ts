@@ -64,8 +64,7 @@ export class ServerBackup implements Disposable {
       if (!await receive(link, hasWaited)) {
         warn?.(`${node.name} does not show when its save began (allow INFO): asking for another`);
         link[Symbol.dispose]();
-        const second = new ReplicationLink(node);
-        using _second = second;
+        using second = new ReplicationLink(node);
         await receive(second, true);
       }
       return new ServerBackup(spool, source, line);
@@ -177,8 +176,7 @@ function readerOf(spool: Spool, verifiesChecksum: boolean): RdbFileReader {
 
 /** Tells a release without `rdb-match` from Redis, and from a user who may not run REPLCONF. */
 async function isEarlyMayfly(node: Endpoint): Promise<boolean> {
-  const link = new RetryingConnection(node);
-  using _link = link;
+  using link = new RetryingConnection(node);
   const reasonOf = async (...words: string[]): Promise<string> => {
     const reply = await link.query(words);
     return reply instanceof ErrorReply ? reply.reason : "";
