@@ -17,6 +17,8 @@ export const NEVER: GivesWay = () => false;
 const DOWNLOAD_ATTEMPTS = 12;
 /** The chunks that are uploaded at once. */
 const ROUND_CHUNKS = 8;
+/** NATS locks the stream while it reads all that one purge deletes. */
+const PURGE_BYTES = 16 * 2 ** 20;
 
 export interface ChunkSource {
   readonly bytes: number;
@@ -106,8 +108,19 @@ export class ChunkStream {
     return (await streams.info(this.stream, { subjects_filter: filter })).state.subjects ?? {};
   }
 
+  /** Deletes the messages that match, the oldest first, in steps between which NATS serves others. */
   async purge(filter: string): Promise<void> {
-    await this.jetStream.manager.streams.purge(this.stream, { filter });
+    const { streams } = this.jetStream.manager;
+    const stepCount = Math.ceil(PURGE_BYTES / this.chunkBytes);
+    const count = Object.values(await this.count(filter)).reduce((sum, each) => sum + each, 0);
+    const backoff = new Backoff();
+    // A limit by sequence would not do, because NATS then still reads the later blocks.
+    for (let keep = count - stepCount; keep > 0; keep -= stepCount) {
+      const startMs = performance.now();
+      await streams.purge(this.stream, { filter, keep });
+      await backoff.restAfter(startMs);
+    }
+    await streams.purge(this.stream, { filter });
   }
 
   /** Like `purge()`, but it only logs a failure. */

@@ -13,6 +13,8 @@ import type { Copies } from "./stream_copies.ts";
 const SAFE_VERSION = "2.12.0";
 /** Earlier versions can lose whole streams in a crash. */
 const USABLE_VERSION = "2.10.23";
+/** Earlier versions can crash in the secure delete, which overwrites the key of a table's file. */
+const SECURE_DELETE_VERSION = "2.14.7";
 /** Every server answers this for any account, and names its version in the reply. */
 const PING_SERVERS = "$SYS.REQ.ACCOUNT.PING.CONNZ";
 const PING_MS = 1000;
@@ -42,6 +44,7 @@ export class DurabilityCheck {
     this.#configured = configured;
     this.result = assessDurability([options.connection.info?.version ?? ""], copies);
     this.#report();
+    this.#warnOfCrash();
   }
 
   /** Asks all servers now, and again periodically. */
@@ -66,6 +69,7 @@ export class DurabilityCheck {
     const versions = await this.#askVersions();
     this.result = assessDurability(versions.length > 0 ? versions : [before.natsVersion], copies);
     if (`${this.result.risks}` !== `${before.risks}`) this.#report();
+    if (this.result.natsVersion !== before.natsVersion) this.#warnOfCrash();
   }
 
   #askCopies(): Promise<Copies> {
@@ -88,6 +92,16 @@ export class DurabilityCheck {
       this.#mayPing = !/permission/i.test(String(error));
     }
     return versions;
+  }
+
+  #warnOfCrash(): void {
+    const { natsVersion } = this.result;
+    if (versionNumber(natsVersion) >= versionNumber(SECURE_DELETE_VERSION)) return;
+    this.#options.serverLog(
+      "warning",
+      `NATS ${natsVersion} can crash when a table's version is deleted: with tables, use ` +
+        `${SECURE_DELETE_VERSION} or later`,
+    );
   }
 
   #report(): void {

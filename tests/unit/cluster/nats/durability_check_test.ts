@@ -1,6 +1,9 @@
 // Which NATS versions and numbers of copies keep acknowledged writes.
 import assert from "node:assert/strict";
-import { assessDurability } from "../../../../src/cluster/nats/durability_check.ts";
+import {
+  assessDurability,
+  DurabilityCheck,
+} from "../../../../src/cluster/nats/durability_check.ts";
 import { copiesOf, hasQuorum } from "../../../../src/cluster/nats/stream_copies.ts";
 
 const copies = (configured: number, current = configured) => ({ configured, current });
@@ -46,4 +49,16 @@ Deno.test("assessDurability() judges by the oldest server and the number of copi
     "NATS 2.9.25 is older than 2.12 and can lose data in a crash",
     "JetStream keeps 1 copy until 3 NATS servers are available",
   ]);
+});
+
+Deno.test("DurabilityCheck warns of a NATS whose secure delete can crash", () => {
+  const warningsFor = (version: string): string[] => {
+    const lines: string[] = [];
+    const serverLog = (level: string, text: string): unknown =>
+      level === "warning" && lines.push(text);
+    new DurabilityCheck({ connection: { info: { version } }, serverLog } as never, 3);
+    return lines;
+  };
+  assert.match(`${warningsFor("2.14.6")}`, /^NATS 2.14.6 can crash .* use 2.14.7 or later$/);
+  assert.deepEqual(warningsFor("2.14.7"), []);
 });
