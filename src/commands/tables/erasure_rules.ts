@@ -28,9 +28,9 @@ export function hasSameKey(a: Schema, b: Schema): boolean {
   return keyText(a) === keyText(b);
 }
 
-/** Returns the server log's line for a version with another key. */
-export function skippedText({ number }: Version, schema: Schema): string {
-  return `an erasure skipped version ${number}, which has another key (${keyText(schema)})`;
+/** Returns why an erasure cannot reach a version with another key. */
+export function otherKeyText({ number }: Version, schema: Schema): string {
+  return `version ${number} has another key (${keyText(schema)})`;
 }
 
 function keyText({ keys }: Schema): string {

@@ -7,7 +7,7 @@ import type { ValueType } from "../../tables/value_type.ts";
 import { FOUND } from "../context/matrix_reply.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import type { Services } from "../services.ts";
-import { FIRST_ID, hasSameKey, leadingVersion, skippedText } from "./erasure_rules.ts";
+import { FIRST_ID, hasSameKey, leadingVersion, otherKeyText } from "./erasure_rules.ts";
 import { type FileVersion, openFileVersion } from "./file_version.ts";
 import { GATHERED_ROWS as rows } from "./gathered_rows.ts";
 import { IdReader } from "./id_reader.ts";
@@ -39,8 +39,6 @@ export interface Findings {
   readonly isLast: boolean;
   /** By the version's number: why some of the IDs could not be looked up. */
   readonly failures: ReadonlyMap<number, string>;
-  /** The log's lines for the versions with another key. */
-  readonly skipped: readonly string[];
 }
 
 /** The search of one call. Its methods throw if the IDs do not fit the table's key, or that is unknown. */
@@ -59,10 +57,9 @@ export class ErasureSearch {
   *find(manifest: Manifest, first: number): WaitingWork<Findings> {
     const found: FoundRows[] = [];
     const failures = new Map<number, string>();
-    const skipped: string[] = [];
     const leading = leadingVersion(manifest);
     if (leading === undefined) {
-      return { manifest, found, end: first, isLast: true, failures, skipped };
+      return { manifest, found, end: first, isLast: true, failures };
     }
     const model = yield* this.#open(leading);
     const ids = this.#idsOf(model);
@@ -75,12 +72,12 @@ export class ErasureSearch {
         const open = yield* this.#open(version);
         if (hasSameKey(open.schema, model.schema)) {
           found.push({ version, open, rows: yield* this.#findAll(open, model, first, end, fail) });
-        } else skipped.push(skippedText(version, open.schema));
+        } else failures.set(version.number, otherKeyText(version, open.schema));
       } catch (error) {
         fail(error);
       }
     }
-    return { manifest, found, end, isLast: end === ids.count, failures, skipped };
+    return { manifest, found, end, isLast: end === ids.count, failures };
   }
 
   #open(version: Version): WaitingWork<FileVersion> {

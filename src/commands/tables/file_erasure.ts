@@ -60,7 +60,6 @@ class Erasure {
   readonly #c: Pick<CommandContext, "store" | "services" | "runners" | "session">;
   readonly #search: ErasureSearch;
   readonly #failures = new Map<number, string>();
-  readonly #skipped = new Set<string>();
   #count: number = 0;
 
   constructor(c: CommandContext, mayWait: boolean) {
@@ -139,20 +138,16 @@ class Erasure {
     return erasableManifest(new TableStore(store, database, clock.nowMs()), this.#search.name);
   }
 
-  #add({ failures, skipped }: Findings, count: number): void {
+  #add({ failures }: Findings, count: number): void {
     this.#count += count;
     for (const [number, reason] of failures) this.#failures.set(number, reason);
-    for (const text of skipped) this.#skipped.add(text);
   }
 
   #log(): void {
+    if (this.#count === 0) return;
     const { services, session } = this.#c;
-    const lineOf = (text: string): string =>
-      tableLogLine(this.#search.name, session.databaseNumber, text);
-    for (const text of this.#skipped) services.log("warning", lineOf(text));
-    if (this.#count > 0) {
-      services.log("info", lineOf(`erased the rows of ${counted(this.#count, "ID")}`));
-    }
+    const text = `erased the rows of ${counted(this.#count, "ID")}`;
+    services.log("info", tableLogLine(this.#search.name, session.databaseNumber, text));
   }
 
   /** Throws if a version may still have one of the rows. */

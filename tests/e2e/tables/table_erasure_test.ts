@@ -89,15 +89,17 @@ Deno.test("an erasure fails while a load runs, and ends a lapsed claim", async (
   assert.equal((await test.info()).abandoned, 0);
 });
 
-Deno.test("an erasure skips a version with another key, but not one with another type", async () => {
+Deno.test("an erasure fails for a version with another key, but not for one with another type", async () => {
   await using test = await ErasureServer.start();
   const { server, folder } = test;
   await loadColumns(0, server, folder, { shop: ids(0, 9), x: ids(0, 9) }, "--key", "shop");
   await loadColumns(0, server, folder, { id: ids(0, 9), x: ids(0, 9) }, "--force");
   await loadColumns(0, server, folder, { id: ["7", "ann", "8"], x: ids(0, 3) }, "--force");
-  assert.equal(await test.erase("ann", 7, 1), 3);
+  assert.match(
+    `${await test.erase("ann", 7, 1)}`,
+    /^-ERR the erasure is incomplete: .* version 1 has another key \("shop"\)/,
+  );
   assert.deepEqual((await test.info()).versions.map(({ rows }) => rows), [9, 7, 1]);
-  await server.untilLogged(/an erasure skipped version 1, which has another key \("shop"\)/);
   await test.untilRewritten();
   const get = ["TABLE.GET", "users", "IDS", "7", "ann", "8"];
   assert.deepEqual(await ask(server, ...get), [null, null, ["x", 2]]);
@@ -175,7 +177,7 @@ Deno.test("rows are erased and rewritten at maxmemory", async () => {
 });
 
 Deno.test(
-  "a cluster's erasure skips another key, and ends a lapsed claim",
+  "a cluster's erasure fails for another key, and ends a lapsed claim",
   needs("nats-server"),
   async () => {
     using folder = new DataDirectory();
@@ -187,8 +189,10 @@ Deno.test(
     const claim = { id: LOAD_ID, expiresAtMs: 1, percent: 0 };
     const manifest = JSON.parse(`${await ask(node, "GET", key)}`);
     await ask(node, "SET", key, JSON.stringify({ ...manifest, stamp: LOAD_ID, claim }));
-    assert.equal(await ask(node, "TABLE.ERASE", "users", "IDS", "7"), 1);
+    assert.match(
+      `${await ask(node, "TABLE.ERASE", "users", "IDS", "7")}`,
+      /version 1 has another key/,
+    );
     assert.match(`${await ask(node, "TABLE.INFO", "users")}`, /abandoned,0.*,rows,9,.*,rows,8,/);
-    await node.untilLogged(/an erasure skipped version 1/);
   },
 );
