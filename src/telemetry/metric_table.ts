@@ -41,7 +41,8 @@ function labelledCounts(
 ): Map<string, Record<string, number>> {
   const counts = metrics.labelled(name);
   for (const table of name === "tables" ? metrics.tables.read() : []) {
-    counts.getOrInsert(table.name, { hits: 0, misses: 0 });
+    const names = Object.keys(LABELLED_ROWS.tables.counters);
+    counts.getOrInsert(table.name, Object.fromEntries(names.map((counter) => [counter, 0])));
   }
   return counts;
 }

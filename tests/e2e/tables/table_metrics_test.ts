@@ -64,6 +64,7 @@ Deno.test("the metrics follow a table from its load to its drop", async () => {
     load_abandoned: 0,
     hits_total: 0,
     misses_total: 0,
+    disk_reads_total: 0,
   });
   assert.deepEqual(await figuresOf(server, "x+", 0), {});
   clock.advance(2 * MINUTE_MS);
