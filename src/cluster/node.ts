@@ -124,6 +124,7 @@ export class Node implements StateActions {
       log: driver,
       state: this,
       mayClaim: () => this.format.mayJoin(),
+      lackedFileCount: () => clusterState.lackedFileCount,
       randomId: () => crypto.getRandomValues(new BigUint64Array(1))[0]!,
     });
     driver.attach(member);
@@ -240,9 +241,9 @@ export class Node implements StateActions {
   }
 
   /** Deletes files of tables once no failover can bring back their manifests. Returns an error, or null. */
-  async removeTables(ids: readonly string[]): Promise<string | null> {
+  async removeTableFile(id: string): Promise<string | null> {
     if (this.member.role !== "primary" || !await this.#sender.flush()) return NOT_PRIMARY;
-    await this.tables.remove(ids);
+    await this.tables.remove(id);
     return null;
   }
 
@@ -609,7 +610,9 @@ export class Node implements StateActions {
   #publish(): void {
     // The workers must not learn of another group while this node's users may be outdated.
     if (this.#userCopy.isDue(nowMs())) this.#clients.pause();
-    const { problem, isDown } = this.#health, durability = this.#options.durability();
+    const { isDown } = this.#health;
+    const problem = this.#health.problem ?? this.#options.clusterState.fileProblem;
+    const durability = this.#options.durability();
     const status = { loads: this.#loadCount - 1, problem, isDown, ...durability && { durability } };
     this.#heartbeats.publish(this.slots.slotsByGroup, status, nowMs());
   }

@@ -54,7 +54,7 @@ export async function answerRequest(node: Node, request: ClusterRequest): Promis
         await node.tables.download(request.id, request.path, request.group);
         return { error: null };
       case "tables-remove":
-        return { error: await node.removeTables(request.ids) };
+        return { error: await node.removeTableFile(request.id) };
     }
   } catch (error) {
     return { error: (error as Error).message };

@@ -154,9 +154,12 @@ export class SwitchOver {
     if (!this.#isPrimary) return { error: failed("another node has taken over") };
     if (heartbeats.condition !== null) return { error: NO_PRIMARY };
     if (clusterState.logState >= LOG_FULL) return { error: failed("JetStream is full") };
+    // The handover waits for a replica's log, but not for its files.
     const replicas = peers().filter((peer) =>
       peer.role === "replica" && peer.condition === undefined && peer.isAhead !== true
-    ).sort((a, b) => compareProgress(b.last, a.last));
+    ).sort((a, b) =>
+      (a.lackedFileCount ?? 0) - (b.lackedFileCount ?? 0) || compareProgress(b.last, a.last)
+    );
     const target = replicas.at(0);
     if (target === undefined) return { error: to === undefined ? NO_REPLICA : NOT_READY };
     const result = this.#run(target).finally(() => this.#running = null);

@@ -36,7 +36,7 @@ export type TableStorageRequest =
     readonly group: number;
   }
   /** It fails unless this node is the primary, and its changes so far are committed. */
-  | { readonly type: "tables-remove"; readonly ids: readonly string[] };
+  | { readonly type: "tables-remove"; readonly id: string };
 
 /** The IDs that have any chunks, and those that have all. */
 export interface StoredTables {

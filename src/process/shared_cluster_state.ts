@@ -5,6 +5,7 @@
 
 import type { SlotRange } from "../bytes/slots.ts";
 import { loadFloat, readSequenced, storeFloat, writeSequenced } from "../runtime/seqlock.ts";
+import { SharedText } from "../runtime/shared_text.ts";
 import { FIRST_FORMAT_LEVEL } from "./format_levels.ts";
 import { SLOT_ROUTES_BYTES, SlotRoutes } from "./slot_routes.ts";
 import { UNCOMMITTED_KEYS_BYTES, UncommittedKeys } from "./uncommitted_keys.ts";
@@ -47,6 +48,7 @@ const BARRIERS = 23;
 const BARRIER_PASSES = 24;
 /** The format level, counted from the first. */
 const FORMAT_STEPS = 25;
+const LACKED_FILES = 26;
 const REPLICA_COUNT = 31;
 const REPLICA_CURSORS = 32;
 /** The most replicas whose progress is recorded, and so the most that WAIT can count. */
@@ -54,11 +56,13 @@ const REPLICAS_MAX = 32;
 const TEXT_AT = 256;
 const TEXT_BYTES_MAX = 262_144;
 const TEXT_TRIES_MAX = 100;
+const FILE_PROBLEM_AT = TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES + UNCOMMITTED_KEYS_BYTES;
+const FILE_PROBLEM_BYTES = 4096;
+/** Each character takes at most three bytes. */
+const FILE_PROBLEM_LENGTH_MAX = 1024;
 
 export function createClusterMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(
-    TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES + UNCOMMITTED_KEYS_BYTES,
-  );
+  return new SharedArrayBuffer(FILE_PROBLEM_AT + FILE_PROBLEM_BYTES);
 }
 
 /** A node's address for each kind of port that it has. */
@@ -172,6 +176,7 @@ export class SharedClusterState {
   readonly #words: Int32Array;
   readonly #numbers: Float64Array;
   readonly #text: Uint8Array;
+  readonly #fileProblem: SharedText;
   readonly slots: SlotRoutes;
   /** The keys with uncommitted writes, or null if the constructor got no `ring`. */
   readonly uncommittedKeys: UncommittedKeys | null;
@@ -183,6 +188,7 @@ export class SharedClusterState {
     this.#words = new Int32Array(memory, 0, TEXT_AT / 4);
     this.#numbers = new Float64Array(memory, 0, TEXT_AT / 8);
     this.#text = new Uint8Array(memory, TEXT_AT, TEXT_BYTES_MAX);
+    this.#fileProblem = new SharedText(memory, FILE_PROBLEM_AT, FILE_PROBLEM_BYTES);
     this.slots = new SlotRoutes(memory, TEXT_AT + TEXT_BYTES_MAX);
     const keysAt = TEXT_AT + TEXT_BYTES_MAX + SLOT_ROUTES_BYTES;
     this.uncommittedKeys = ring && new UncommittedKeys(memory, keysAt, ring);
@@ -244,6 +250,22 @@ export class SharedClusterState {
   }
   set lastUserChange(digest: number) {
     storeFloat(this.#numbers, LAST_USER_CHANGE, digest);
+  }
+
+  /** The served files of tables of which this node has no intact copy. */
+  get lackedFileCount(): number {
+    return Atomics.load(this.#words, LACKED_FILES);
+  }
+
+  /** Why this node cannot get one of them, or null. */
+  get fileProblem(): string | null {
+    return this.#fileProblem.read().text || null;
+  }
+
+  /** The first worker reports both. */
+  noteLackedFiles(count: number, problem: string | null): void {
+    Atomics.store(this.#words, LACKED_FILES, count);
+    this.#fileProblem.change(() => problem?.slice(0, FILE_PROBLEM_LENGTH_MAX) ?? "");
   }
 
   get catalogVersion(): number {

@@ -95,15 +95,15 @@ export class Compactor {
 
   /**
    * Does a step of pending frees, and moves a few records out of a sparse page, under the shard's
-   * lock. Returns false if neither was possible.
+   * lock. With `isThorough`, any page with a free slot counts as sparse. Returns false if neither was possible.
    */
-  compactBriefly(shard: Shard): boolean {
+  compactBriefly(shard: Shard, isThorough: boolean = false): boolean {
     const { words } = shard;
     const hasFreed = this.freeBriefly(shard);
     if (words[L.FREE_SLOT_UNITS] < L.PAGE_UNITS) return hasFreed;
     lock.enterWrite(words);
     const moved = shard.counts[L.RECORDS_MOVED];
-    this.#compact(shard, LONG_MOVES);
+    this.#compact(shard, LONG_MOVES, isThorough ? ANY_FILL : undefined);
     const isMore = hasFreed || shard.counts[L.RECORDS_MOVED] !== moved;
     lock.leaveWrite(words);
     return isMore;

@@ -37,6 +37,12 @@ export class UnreadableFile extends TableError {
   }
 }
 
+export class DamagedPage extends UnreadableFile {
+  constructor(fileName: string, page: number) {
+    super(fileName, `its page ${page} is damaged`);
+  }
+}
+
 export function unreadableFile(fileName: string, reason: string): UnreadableFile {
   return new UnreadableFile(fileName, reason);
 }

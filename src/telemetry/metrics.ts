@@ -17,7 +17,6 @@ import { VERSION_TEXT_BYTES } from "../process/shared_versions.ts";
 import { createRequestMemory } from "./proxy_requests.ts";
 import { createTimesMemory, WorkerTimes } from "./proxy_times.ts";
 import { COUNTER_ROWS, LABELLED_ROWS, type LabelledRows } from "./table/counters.ts";
-import { createBadPagesMemory, SharedBadPages } from "./bad_pages.ts";
 import { createTableFiguresMemory, SharedTableFigures } from "./table_figures.ts";
 import { createTtlMemory, TtlCensus } from "./ttl_census.ts";
 import { createUpstreamMemory, WorkerUpstreamMetrics } from "./upstream_metrics.ts";
@@ -103,7 +102,6 @@ export interface MetricsMemory {
   readonly forecast: SharedArrayBuffer;
   readonly ttls: SharedArrayBuffer;
   readonly tables: SharedArrayBuffer;
-  readonly badPages: SharedArrayBuffer;
   readonly upstream: SharedArrayBuffer;
   readonly proxyTimes: SharedArrayBuffer;
   /** The tables that the proxy's workers share; see proxy/service_parts.ts. */
@@ -148,7 +146,6 @@ export function createMetricsMemory(workerCount: number): MetricsMemory {
     forecast: createForecastMemory(),
     ttls: createTtlMemory(),
     tables: createTableFiguresMemory(),
-    badPages: createBadPagesMemory(),
     upstream: createUpstreamMemory(workerCount),
     proxyTimes: createTimesMemory(workerCount),
     proxy: {
@@ -286,7 +283,6 @@ export class Metrics {
   readonly forecast: SharedForecast;
   readonly ttls: TtlCensus;
   readonly tables: SharedTableFigures;
-  readonly badPages: SharedBadPages;
   /** The workers' tables for each label, opened on first use. */
   readonly #labelled: Partial<Record<Labelled, readonly LabelledCounters[]>> = {};
   readonly #cells: Float64Array;
@@ -300,7 +296,6 @@ export class Metrics {
     this.forecast = new SharedForecast(memory.forecast);
     this.ttls = new TtlCensus(memory.ttls);
     this.tables = new SharedTableFigures(memory.tables);
-    this.badPages = new SharedBadPages(memory.badPages);
     this.#atReset = new Float64Array(memory.atReset);
     this.workerCount = this.#cells.length / CELLS_PER_WORKER;
     this.commands = new CommandMetrics(memory.commands, this.workerCount);

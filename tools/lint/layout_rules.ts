@@ -111,6 +111,19 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(
     PROXY_LAYERS.map((layer, i) => [layer, [...PROXY_LAYERS.slice(i + 1), ...PROXY_IMPORTS]]),
   ),
+  table_storage: [
+    "server",
+    "tables",
+    "engine",
+    "commands",
+    "telemetry",
+    "store",
+    "wal",
+    "process",
+    "config",
+    "bytes",
+    "runtime",
+  ],
   dashboard: ["commands", "telemetry", "store", "process", "config", "bytes"],
   server: [
     "dashboard",
@@ -251,7 +264,7 @@ const HOST_FILES: readonly string[] = [
   "src/wal/disk/disk.ts",
   "src/wal/disk/disk_space.ts",
 ];
-const HOST_FOLDERS: readonly string[] = ["cli", "startup", "server", "proxy", "runtime"].map((
+const HOST_FOLDERS: readonly string[] = ["cli", "startup", "server", "proxy", "runtime", "table_storage/disk"].map((
   name,
 ) => `src/${name}/`);
 const HOST_MODULES =

@@ -1,6 +1,13 @@
 // Adds and removes shard groups. The primaries migrate the slots; the tool only starts and watches
 // the migrations.
-import { parseRanges, rangesText, slotCount, slotsOf } from "../../bytes/slots.ts";
+import {
+  parseRanges,
+  rangesText,
+  slotCount,
+  slotMask,
+  slotOf,
+  slotsOf,
+} from "../../bytes/slots.ts";
 import { planMoves, type PlannedMove } from "../../cluster/migration/rebalance_plan.ts";
 import { counted } from "../../config/counted.ts";
 import { sleep } from "../../runtime/sleep.ts";
@@ -116,11 +123,31 @@ async function watch(
         throw new Error(`the migration was cancelled after ${moved} of ${total} slots`);
       }
       if (moved !== before) movedAtMs = performance.now();
+      else if (performance.now() - movedAtMs > STALLED_MS / 4) {
+        await refuseLostTables(topology, moves);
+      }
       before = moved;
       output.progress?.(progressText(moved, total, performance.now() - movedAtMs));
     }
   } finally {
     output.progress?.("");
+  }
+}
+
+/** A table moves only with its files, so one that is lost would block its slots for good. */
+async function refuseLostTables(topology: Topology, moves: readonly PlannedMove[]): Promise<void> {
+  for (const { from, slots } of moves) {
+    const mask = slotMask(slots);
+    const lost = (await topology.tablesOf(from)).find(({ name, lostNumber }) =>
+      lostNumber > 0 && mask[slotOf(new TextEncoder().encode(name))] !== 0
+    );
+    if (lost === undefined) continue;
+    await despiteFailover(() => stopMigrations(topology, []));
+    throw new Error(
+      `the migration was cancelled, because no node of group ${from} has the file of version ` +
+        `${lost.lostNumber} of the table ${lost.label}: load the table again if that version is ` +
+        "served, drop the version, and run the command again",
+    );
   }
 }
 

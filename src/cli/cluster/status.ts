@@ -35,23 +35,10 @@ async function groupLines(
     const count = slotCount(states.flatMap(({ slots }) => parseRanges(slots)));
     lines.push(`  migrating ${counted(count, "slot")} to group ${to}`);
   }
-  return [...lines, ...await tableLines(topology, group)];
-}
-
-/** A group whose primary does not answer shows none. */
-async function tableLines(topology: Topology, group: number): Promise<string[]> {
-  if (!topology.hasPrimary(group)) return [];
-  const tables = await askOnce(topology.primaryOf(group), ["CLUSTER", "TABLES"], INFO_MS_MAX).catch(
-    () => [],
+  const tables = (await topology.tablesOf(group)).map(({ label, versionCount, bytes }) =>
+    `  table ${label}: ${counted(versionCount, "version")}, ${formatMemorySize(bytes)}`
   );
-  return (tables as [string, number, number, number][]).map(
-    ([name, database, versionCount, bytes]) => {
-      const place = database === 0 ? "" : ` in database ${database}`;
-      return `  table ${name}${place}: ${counted(versionCount, "version")}, ${
-        formatMemorySize(bytes)
-      }`;
-    },
-  );
+  return [...lines, ...tables];
 }
 
 function nodeLine({ host, port, isPrimary, health }: NodeLine, info: string): string {

@@ -14,6 +14,7 @@ import { sleep } from "../../runtime/sleep.ts";
 export const POLL_MS = 100;
 /** A new group, or one that has lost its primary, elects a primary within this time. */
 const SETTLE_MS_MAX = 15_000;
+const TABLES_MS_MAX = 2000;
 
 export interface NodeLine {
   readonly host: string;
@@ -26,6 +27,16 @@ export interface GroupLine {
   readonly group: number;
   readonly slots: readonly SlotRange[];
   readonly nodes: readonly NodeLine[];
+}
+
+export interface TableLine {
+  readonly name: string;
+  /** The name, with the database unless that is 0. */
+  readonly label: string;
+  readonly versionCount: number;
+  readonly bytes: number;
+  /** The number of a version whose file no node has, or 0. */
+  readonly lostNumber: number;
 }
 
 /** The errors of a node that is no longer primary, or that is reloading. */
@@ -109,6 +120,17 @@ export class Topology {
     return states.map((
       [state, slots, group, move],
     ) => ({ state, slots, group, move } as SlotState));
+  }
+
+  /** A group whose primary does not answer has none. */
+  async tablesOf(group: number): Promise<TableLine[]> {
+    if (!this.hasPrimary(group)) return [];
+    const tables = await askOnce(this.primaryOf(group), ["CLUSTER", "TABLES"], TABLES_MS_MAX)
+      .catch(() => []) as [string, number, number, number, number][];
+    return tables.map(([name, database, versionCount, bytes, lostNumber]) => {
+      const label = database === 0 ? name : `${name} in database ${database}`;
+      return { name, label, versionCount, bytes, lostNumber };
+    });
   }
 
   async askPrimary(group: number, command: readonly string[]): Promise<Reply> {

@@ -11,7 +11,7 @@ import {
 import { TableError } from "../../tables/table_error.ts";
 import { manifestKey } from "../../tables/table_keys.ts";
 import { type ClientOptions, endpointOf } from "../client/client_options.ts";
-import { ErrorReply, type RawReply } from "../client/connection.ts";
+import { type Endpoint, ErrorReply, type RawReply } from "../client/connection.ts";
 import type { Words } from "../transfer/log_reader.ts";
 import { TableTarget } from "../rows/table_target.ts";
 import { RemoteFile } from "./remote_file.ts";
@@ -41,6 +41,14 @@ export interface VersionInfo {
   readonly resident: number;
   readonly rewrite_pending: number;
   readonly is_update: number;
+}
+
+/** An item of the reply of TABLE.LIST FILES. */
+export interface UnnamedFile {
+  readonly table: string;
+  readonly file: string;
+  readonly bytes: number;
+  readonly reason: string;
 }
 
 /** The reply of TABLE.INFO. */
@@ -97,6 +105,15 @@ export class TableClient implements Disposable {
 
   async names(): Promise<string[]> {
     return (await this.ask("", ["TABLE.LIST"]) as Uint8Array[]).map((it) => decoder.decode(it));
+  }
+
+  /** Returns the files that no version names, on the server or on each primary. */
+  async unnamedFiles(): Promise<UnnamedFile[]> {
+    const { target } = this;
+    const ask = (node: Endpoint): Promise<RawReply> =>
+      target.withLink(node, (link) => link.ask(["TABLE.LIST", "FILES"]));
+    const replies = await target.retrying(() => Promise.all(target.nodes.map(ask)));
+    return (replies as RawReply[][][]).flat().map((pairs) => mapOf(pairs) as UnnamedFile);
   }
 
   async info(name: string): Promise<TableInfo> {

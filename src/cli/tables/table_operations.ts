@@ -7,6 +7,8 @@ import {
   versionOf,
   type VersionState,
 } from "../../tables/manifest.ts";
+import { TableError } from "../../tables/table_error.ts";
+import { ErrorReply } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { columnLines } from "../rows/summary_lines.ts";
 import type { TableClient, TableInfo, VersionInfo } from "./table_client.ts";
@@ -67,13 +69,29 @@ export const drop: Operation = async (client, [name], output, number) => {
 };
 
 export const status: Operation = async (client, names, output) => {
-  const tables: TableInfo[] = [];
+  const lines: string[] = [];
+  const problems: string[] = [];
   for (const name of names.length > 0 ? names : await client.names()) {
-    tables.push(await client.info(name));
+    const table = await client.info(name).catch(TableError.from);
+    if (table instanceof TableError) problems.push(table.message);
+    else {
+      lines.push(...describeTable(table));
+      problems.push(...problemsOf(table));
+    }
   }
-  const lines = tables.length === 0 ? ["there are no tables"] : tables.flatMap(describeTable);
-  output.print(`${lines.join("\n")}\n`);
-  const problems = tables.flatMap(problemsOf);
+  if (lines.length + problems.length === 0) lines.push("there are no tables");
+  // A user who may read only some tables still gets their status.
+  const files = await client.unnamedFiles().catch((error) => {
+    if (error instanceof ErrorReply) return [];
+    throw error;
+  });
+  for (const { table, file, bytes, reason } of files) {
+    if (names.length > 0 && !names.includes(table)) continue;
+    lines.push(
+      `no version names ${file} (${formatMemorySize(bytes)}), which stays because ${reason}`,
+    );
+  }
+  output.print(lines.map((line) => `${line}\n`).join(""));
   if (problems.length > 0) throw new Error(problems.join("; "));
 };
 

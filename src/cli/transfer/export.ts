@@ -120,6 +120,7 @@ export async function exportTo(
     if (payload === null) return skipped.add(unsupported, decoder.decode(key), database);
     writer.entry(database, key, payload, expiresAtMs);
     tables.add(database, key, () => stringIn(dumped));
+    tables.noteIfEmpty(database, key, dumped);
     if (++count % KEYS_PER_REPORT === 0) line.report(count);
   };
   const takeLarge = async (
@@ -157,11 +158,13 @@ export async function exportTo(
     if (format === "portable") writer.replaceHeader(file, UNPADDED_HEADER);
   }
   await source.verify();
-  // One point in time has each table as it is, and a damaged one must not prevent the export.
+  // One point in time has each table as it is, and a damaged one must not keep the rest from the file.
   const matches = keyMatcher(source.options.match);
   if (!isOneNode && (source.sources.length > 1 || source.hasScanned)) tables.requireWhole(matches);
-  for (const { name, flaw } of isOneNode ? [] : tables.partialTables(matches)) {
+  const partial = isOneNode ? [] : tables.partialTables(matches);
+  for (const { name, database, flaw } of [...partial, ...tables.damagedTables()]) {
     output.warn(`the table '${name}' is damaged, and its copy ${flaw}`);
+    skipped.add("the damaged parts of a table", name, database);
   }
   // A file of one point in time is a complete backup, whatever was evicted before or after.
   if (source.loss !== null && source.hasScanned) output.warn(source.loss.message);

@@ -18,6 +18,8 @@ import {
 
 /** The longest page. */
 const UNPACKED_BYTES_MAX = 2 ** 28;
+/** The payload of an empty string is shorter. */
+const PAGE_PAYLOAD_BYTES_MIN = 16;
 const encoder = new TextEncoder();
 
 /** Selects the keys that the copy is meant to have. Null selects all. */
@@ -36,6 +38,8 @@ interface TableKeys {
   manifest: Manifest | null;
   /** By ID. */
   readonly versions: Map<string, VersionKeys>;
+  /** Whether it has an empty page or schema, which stands for what its server could not read. */
+  isDamaged?: true;
 }
 
 export interface PartialTable {
@@ -74,6 +78,23 @@ export class TableInventory {
     if (id === undefined) table.manifest = manifestIn(read(), name);
     else if (page === undefined) versionOf(table, id).hasSchema = true;
     else addPage(versionOf(table, id), page);
+  }
+
+  /** Takes any key with its DUMP payload. */
+  noteIfEmpty(database: number, key: Uint8Array, payload: Uint8Array): void {
+    const { name, id } = payload.length < PAGE_PAYLOAD_BYTES_MIN && partsOf(key) || {};
+    if (id !== undefined && stringIn(payload)?.length === 0) {
+      this.#tableOf(database, name!).isDamaged = true;
+    }
+  }
+
+  damagedTables(): PartialTable[] {
+    const damaged = [...this.#tables.values()].filter(({ isDamaged }) => isDamaged);
+    return damaged.map(({ database, name }) => ({
+      database,
+      name,
+      flaw: "lacks what could not be read",
+    }));
   }
 
   partialTables(isSelected: KeyTest = null): PartialTable[] {

@@ -96,7 +96,7 @@ export interface GroupTables {
   upload(id: string, path: string): Promise<void>;
   /** Fills a file of the right length from the storage of `group`, and checks it. */
   download(id: string, path: string, group: number): Promise<void>;
-  remove(ids: readonly string[]): Promise<void>;
+  remove(id: string): Promise<void>;
   /** Deletes the remains of interrupted uploads. */
   removeRemains(): Promise<void>;
 }

@@ -113,10 +113,8 @@ export class TableChunks implements GroupTables {
     throw new Error(`its copy in the stream ${place.chunks.stream} was corrupt`);
   }
 
-  async remove(ids: readonly string[]): Promise<void> {
-    for (const id of ids) {
-      for (const copy of await copiesIn(this.#own, id)) await deleteCopy(this.#own, copy);
-    }
+  async remove(id: string): Promise<void> {
+    for (const copy of await copiesIn(this.#own, id)) await deleteCopy(this.#own, copy);
   }
 
   async removeRemains(): Promise<void> {

@@ -25,6 +25,8 @@ export const CLAIM_RANK_MS = 1000;
  */
 export const STUCK_MS = 15_000;
 
+type Candidate = Pick<Peer, "last" | "lackedFileCount">;
+
 export interface ElectionView {
   readonly node: string;
   /** This node's last committed record, even if the log has lost it. */
@@ -43,6 +45,8 @@ export interface ElectionView {
   readonly hasRival: boolean;
   /** An operator wants this node to be primary, so it waits only for the mandate to end. */
   readonly isPreferred: boolean;
+  /** The served files of tables of which this node has no intact copy. */
+  readonly lackedFileCount: number;
 }
 
 /** The earliest time for a claim; Infinity if the node must wait for another. */
@@ -63,8 +67,13 @@ export function claimAtMs(view: ElectionView, members: Membership, nowMs: number
   return Math.max(recordAtMs, endReachedAtMs) + waitMs + rank * CLAIM_RANK_MS;
 }
 
+/** Returns a positive number if `a` is the better primary: by its log, and then by its tables' files. */
+function compareCandidates(a: Candidate, b: Candidate): number {
+  return compareProgress(a.last, b.last) || (b.lackedFileCount ?? 0) - (a.lackedFileCount ?? 0);
+}
+
 /** Whether the peer claims before this node. Ties go to the lower node ID. */
-function claimsFirst(peer: Peer, { node, last }: ElectionView): boolean {
-  const ahead = compareProgress(peer.last, last);
-  return peer.isPreferred === true || ahead > 0 || ahead === 0 && peer.node < node;
+function claimsFirst(peer: Peer, view: ElectionView): boolean {
+  const ahead = compareCandidates(peer, view);
+  return peer.isPreferred === true || ahead > 0 || ahead === 0 && peer.node < view.node;
 }

@@ -51,6 +51,8 @@ export interface MemberOptions {
   readonly state: StateActions;
   /** Returns whether the node may try to become primary. */
   readonly mayClaim: () => boolean;
+  /** See `ElectionView`. */
+  readonly lackedFileCount: () => number;
   /** Returns 64 random bits. */
   readonly randomId: () => bigint;
 }
@@ -700,6 +702,7 @@ export class GroupMember {
       hasSeed: this.#seedSnapshot !== "",
       hasRival: this.#ahead?.hasRival === true,
       isPreferred: this.isPreferred,
+      lackedFileCount: this.#options.lackedFileCount(),
     };
     return nowMs >= claimAtMs(view, members, nowMs);
   }

@@ -266,6 +266,7 @@ export class Heartbeats {
 
   #heartbeat(): Heartbeat {
     const { node, id, address, http, ports, settings } = this.#options;
+    const { lackedFileCount } = this.#options.clusterState;
     const { role, last, isAhead, isPreferred } = this.#status(),
       { needsSnapshotAfter, condition, handover } = this;
     return {
@@ -282,6 +283,7 @@ export class Heartbeats {
       ...http === null ? {} : { http },
       ...isAhead ? { isAhead } : {},
       ...isPreferred ? { isPreferred } : {},
+      ...lackedFileCount > 0 ? { lackedFileCount } : {},
       ...needsSnapshotAfter === null ? {} : { needsSnapshotAfter },
     };
   }

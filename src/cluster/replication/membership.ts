@@ -46,6 +46,8 @@ export interface Heartbeat {
   readonly handover?: Handover;
   /** An operator wants the sender to be primary, so the other replicas let it claim first. */
   readonly isPreferred?: boolean;
+  /** The served files of tables of which the sender has no intact copy, if there are any. */
+  readonly lackedFileCount?: number;
 }
 
 export interface Peer extends Heartbeat {

@@ -20,6 +20,8 @@ const POLL_MS = 2;
 const KEEPALIVE_MS = 1000;
 /** The time between two pauses, in which the writers of all workers run. */
 const RESUME_MS = 1;
+/** It outlasts a script that keeps this worker from renewing the pin. */
+const PIN_MS = 3_600_000;
 const encoder = new TextEncoder();
 
 type Server = Pick<CommandContext, "store" | "services" | "runners">;
@@ -28,8 +30,9 @@ export class RdbTransfer {
   readonly #context: CommandContext;
   readonly #session: Session;
   #hasBegunFile = false;
-  /** Whether the tables' files are kept, so that those of the point in time can be read later. */
-  #holdsFiles = false;
+  readonly #pinId: string = crypto.randomUUID();
+  /** It runs while the tables' files are pinned, so that those of the point in time can be read later. */
+  #pinRenewal: ReturnType<typeof setInterval> | null = null;
 
   constructor({ store, services, runners }: Server, session: Session) {
     this.#context = new CommandContext(store, services, null, runners);
@@ -55,7 +58,10 @@ export class RdbTransfer {
       if (!this.#hasBegunFile) this.#push(encoder.encode(`-ERR ${problem}\r\n`));
     } finally {
       clearInterval(keepalive);
-      if (this.#holdsFiles) await askManager(services, "release").catch(TableError.from);
+      if (this.#pinRenewal !== null) {
+        clearInterval(this.#pinRenewal);
+        await this.#pinFiles(0).catch(TableError.from);
+      }
     }
   }
 
@@ -79,9 +85,10 @@ export class RdbTransfer {
     // the expiry times of keys that expire later.
     this.#context.nowMs = runners.clock.nowMs();
     while (!this.#session.isClosing) {
-      if (!this.#holdsFiles && store.shards.some(manifestsAdded)) {
-        await askManager(services, "hold");
-        this.#holdsFiles = true;
+      if (this.#pinRenewal === null && store.shards.some(manifestsAdded)) {
+        await this.#pinFiles(PIN_MS);
+        const renew = (): Promise<unknown> => this.#pinFiles(PIN_MS).catch(TableError.from);
+        this.#pinRenewal = setInterval(renew, KEEPALIVE_MS);
       }
       const step = copy.advance();
       if (services.settings.state === ProcessState.STARTING) {
@@ -131,6 +138,10 @@ export class RdbTransfer {
     while (session.bufferedBytes().output > UNSENT_BYTES_MAX && !session.isClosing) {
       await sleep(POLL_MS);
     }
+  }
+
+  #pinFiles(durationMs: number): Promise<void> {
+    return askManager(this.#context.services, "pinForBackup", this.#pinId, durationMs);
   }
 
   #push(bytes: Uint8Array): void {

@@ -30,13 +30,17 @@ import {
   schemaKey,
 } from "../../tables/table_keys.ts";
 import type { Services } from "../services.ts";
+import { reportDamage } from "../tables/damage_reports.ts";
 import { askManager } from "../tables/manager_requests.ts";
 import { tableLogLine } from "../tables/table_log.ts";
 import { isUnsettled } from "../tables/table_settling.ts";
 import type { KeySpool, ServerState } from "./key_spool.ts";
 
-/** It stands for a damaged page, whose reads then fail in the restored table too. */
-const DAMAGED_PAGE = new Uint8Array(0);
+/**
+ * It stands for a damaged page, whose reads then fail in the restored table too, and for the schema of a
+ * version that is left out. `export` looks for it.
+ */
+const DAMAGED = new Uint8Array(0);
 const encoder = new TextEncoder();
 
 interface FileTable {
@@ -108,6 +112,7 @@ export class TableStrings {
           this.#warn(table, `the backup lacks version ${version.number}: ${message}`);
           // A restore then reports the table, instead of leaving it without a served version.
           if (version.number === manifest.served) versions.push(version);
+          else this.to.string(database, encoder.encode(schemaKey(name, version.id)), DAMAGED);
         }
       }
       const strings = { ...manifest, format: STRINGS_FORMAT, versions, claim: null };
@@ -130,10 +135,10 @@ export class TableStrings {
     let damagedCount = 0;
     while (!pages.isDone) {
       const key = encoder.encode(prefix + pages.number);
-      const page = (yield* pages.next()) ?? DAMAGED_PAGE;
+      const page = (yield* pages.next()) ?? DAMAGED;
       this.to.string(database, key, page);
       bytes += page.length;
-      if (page === DAMAGED_PAGE) damagedCount++;
+      if (page === DAMAGED) damagedCount++;
       yield null;
     }
     const directory = encodeDirectory({ ...footer, firstSlices: index.firstSlices });
@@ -150,6 +155,7 @@ export class TableStrings {
       encoder.encode(JSON.stringify(schema)),
     );
     if (damagedCount > 0) {
+      yield* reportDamage(this.services, file, true);
       this.#warn(
         table,
         `the backup has ${counted(damagedCount, "damaged page")} of version ${version.number}`,

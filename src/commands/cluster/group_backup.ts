@@ -10,6 +10,8 @@ import { askManager } from "../tables/manager_requests.ts";
 import { askClusterThread } from "./operator_commands.ts";
 
 const PIECE_BYTES = 2 ** 19;
+/** A backup renews its pin with each piece that it reads. */
+const PIN_MS = 10_000;
 
 type Piece = string | Uint8Array | null;
 
@@ -28,7 +30,9 @@ export function backup(c: CommandContext): void {
   }
   async function read(): Promise<Piece> {
     // The files that the backup's manifests name must outlast it.
-    if (store.shards.some(manifestsAdded)) await askManager(services, "holdBriefly");
+    if (store.shards.some(manifestsAdded)) {
+      await askManager(services, "pinForBackup", "cluster", PIN_MS);
+    }
     return await (fileName === ""
       ? keysPiece(services, id)
       : filePiece(services, fileName, offset));

@@ -2,6 +2,7 @@
 import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { counted } from "../../config/counted.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
+import { CONSISTENCY_ALL } from "../../session.ts";
 import { FILE_BYTES_MAX, fileNameOf } from "../../tables/file_format.ts";
 import {
   fileIdOf,
@@ -16,6 +17,7 @@ import {
 } from "../../tables/manifest.ts";
 import { LOST_FILE, TableError } from "../../tables/table_error.ts";
 import { droppable, expendable, without } from "../../tables/version_states.ts";
+import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
@@ -174,6 +176,8 @@ export const FILE_STEPS = {
       const [first] = droppable(before);
       if (first === undefined) throw new TableError("the table was rolled back: load it again");
       if (!writeManifest(c, name, without(before, [first]))) return;
+      // The repeated step must find the space on the replicas too.
+      if (c.services.cluster !== null) choiceOf(c).raise(CONSISTENCY_ALL);
       noteChange(c, NAME_AT);
       logChange(c, name, `dropped version ${first.number} to make room`);
       updateAndReply(c, (reply) => writeValue(reply, ["dropped", first.number]));

@@ -15,16 +15,16 @@ import { PageDirectory } from "../../tables/page_directory.ts";
 import { PageScheme, type RowShape, seedOf } from "../../tables/page_format.ts";
 import type { RowLayout } from "../../tables/row_layout.ts";
 import type { Schema } from "../../tables/schema.ts";
-import { unreadableFile } from "../../tables/table_error.ts";
+import { DamagedPage, unreadableFile } from "../../tables/table_error.ts";
 import type { Services } from "../services.ts";
 import type { CopyPlan } from "./copy_plan.ts";
+import { reportDamage } from "./damage_reports.ts";
 import { gatherFixed, MALFORMED_PAGE, pageOwners, pageStarts, pageWords } from "./fixed_pages.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { KeyWords } from "./key_words.ts";
 import { askManagerOnce } from "./manager_requests.ts";
 import { isResident } from "./resident_versions.ts";
 import { type ReadableVersion, type RowReading, rowReadingOf } from "./row_reading.ts";
-import { reportBadPage } from "./scrub_results.ts";
 import type { Selection } from "./selection.ts";
 import { KNOWN_TABLES_MAX } from "./table_store.ts";
 import { SEGMENT_BITS, SHARED_INDEX_BYTES_MIN } from "./version_memory.ts";
@@ -92,7 +92,13 @@ export class FileVersion implements ReadableVersion {
     mayWait: boolean,
   ): WaitingWork<number> {
     const count = this.gatherResident(keys, plan, rows);
-    return count === NOT_RESIDENT ? yield* this.#gatherFromFile(keys, plan, rows, mayWait) : count;
+    if (count !== NOT_RESIDENT) return count;
+    try {
+      return yield* this.#gatherFromFile(keys, plan, rows, mayWait);
+    } catch (error) {
+      if (error instanceof DamagedPage) yield* reportDamage(this.#services, error, mayWait);
+      throw error;
+    }
   }
 
   /** Like `gather()`, or returns NOT_RESIDENT. It leaves a damaged page to the file's reader. */
@@ -145,8 +151,7 @@ export class FileVersion implements ReadableVersion {
       for (let row = 0; row < starts.length; row++) {
         const page = keys.places[row] >> scheme.binBits;
         if (!isSealed(memory, starts[row], lengths[row], scheme.markOf(page))) {
-          reportBadPage(this.#services, fileName);
-          throw unreadableFile(fileName, `its page ${page} is damaged`);
+          throw new DamagedPage(fileName, page);
         }
         pageOwners[row] = 0;
         pageStarts[row] = starts[row] >> 2;

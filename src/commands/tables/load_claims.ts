@@ -49,7 +49,7 @@ export function claimedManifest({ tables, name, id }: Step): Manifest {
         "update: run it again if its rows still apply",
     );
   }
-  // The collector deletes the files of a lapsed claim.
+  // The files of a lapsed claim are deleted.
   const hasWritten = manifest.claim.phase === "writing" || manifest.claim.phase === "committing";
   if (!hasWritten || isLoading(manifest, toWallMs(tables.nowMs))) return manifest;
   throw new TableError(`the load was silent for ${CLAIM_MS / 1000} s, so its file was discarded`);

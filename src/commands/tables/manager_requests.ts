@@ -28,6 +28,24 @@ export interface OfferState {
   readonly problem: string | null;
 }
 
+/** A table as CLUSTER TABLES lists it. `lostNumber` is that of a version whose file no node has, or 0. */
+export type ListedTable = [
+  name: string,
+  database: number,
+  versionCount: number,
+  bytes: number,
+  lostNumber: number,
+];
+
+/** A file that no version names. */
+export interface UnnamedFile {
+  readonly table: string;
+  readonly file: string;
+  readonly bytes: number;
+  /** Why it stays. */
+  readonly reason: string;
+}
+
 /** What another node of a cluster may ask. */
 export interface PeerCalls {
   /** Like `create()`, but it creates nothing. */
@@ -36,7 +54,7 @@ export interface PeerCalls {
   takeOffer(files: readonly VersionFile[], group: number): Promise<OfferState>;
 }
 
-export interface ManagerCalls extends PeerCalls {
+export interface FileCalls extends PeerCalls {
   /**
    * Reserves the disk's space for new files, creates them, and returns the space that is left. If they
    * fit only without `droppableBytes`, the result is negative, and nothing is created.
@@ -50,28 +68,32 @@ export interface ManagerCalls extends PeerCalls {
   discard(fileName: string): Promise<void>;
   /** Prepares files for a switch, on all live nodes of the group. New ones first go to JetStream. */
   publish(files: readonly VersionFile[], areNew: boolean): Promise<void>;
+  /** Resolves once all workers know that a file is damaged. */
+  noteBadPage(fileName: string): Promise<void>;
+  /** Keeps all finished files for this long from now, so that a backup can read those of its point in time. */
+  pinForBackup(id: string, durationMs: number): Promise<void>;
+  listUnnamed(): Promise<UnnamedFile[]>;
   /** Offers the files of these slots to another group. Resolves to true if that has them all. */
   offerSlots(slots: readonly SlotRange[], group: number): Promise<boolean>;
+  list(): Promise<ListedTable[]>;
+  /** Resolves once all workers have a file's long index. */
+  shareIndex(fileName: string): Promise<void>;
+  /** Rewrites all files that have erased rows. */
+  rewrite(): Promise<void>;
+}
+
+export interface ManagerCalls extends FileCalls {
+  /** Reads the manifests again, and deletes the files that they no longer name. */
+  update(): Promise<void>;
+  /** Like `update()`, but it does not wait for the deletions. */
+  follow(): Promise<void>;
   /**
    * Resolves once a table is no longer being converted, and none of its files is being downloaded.
    * Rejects if its conversion has failed. `database` is its number as clients see it.
    */
   settle(database: number, name: string): Promise<void>;
-  /** Returns the name, the database, the number of versions and their bytes for each table. */
-  list(): Promise<[string, number, number, number][]>;
   /** Deletes the strings of a table that has been dropped. */
   sweep(database: number, name: string): Promise<void>;
-  /** Resolves once all workers have a file's long index. */
-  shareIndex(fileName: string): Promise<void>;
-  /** Reads the manifests again, and deletes the files that they no longer name. */
-  update(): Promise<void>;
-  /** Rewrites all files that have erased rows. */
-  rewrite(): Promise<void>;
-  /** Keeps all finished files until `release()`, so that a backup can read those of its point in time. */
-  hold(): Promise<void>;
-  release(): Promise<void>;
-  /** Like `hold()`, for some seconds. */
-  holdBriefly(): Promise<void>;
 }
 
 export interface ManagerRequest {
@@ -89,7 +111,7 @@ const NO_ANSWER: ManagerAnswer = { error: "the first worker did not answer" };
 const sharedRequests = new WeakMap<Services, Map<string, Promise<void>>>();
 
 /** Like `askManager()`, for what many clients may need at once. They share a pending request. */
-export function askManagerOnce<Call extends "shareIndex" | "settle">(
+export function askManagerOnce<Call extends "shareIndex" | "settle" | "noteBadPage">(
   services: Services,
   call: Call,
   ...args: Parameters<ManagerCalls[Call]>

@@ -8,7 +8,7 @@ import { TableError, UnreadableFile } from "../../tables/table_error.ts";
 import { movedAwayError } from "../cluster/slot_owner.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
-import { reportBadPage } from "./scrub_results.ts";
+import { reportDamage } from "./damage_reports.ts";
 import { settleTable, unsettledTable } from "./table_settling.ts";
 import { TableStore } from "./table_store.ts";
 
@@ -48,7 +48,7 @@ export function* readInAttempts<Call extends ReadCall>(
     if (error !== OUTDATED) {
       const isDamaged = error instanceof UnreadableFile && !error.isMissing;
       if (isDamaged && services.cluster !== null) {
-        reportBadPage(services, (error as UnreadableFile).fileName);
+        yield* reportDamage(services, error as UnreadableFile, true);
       }
       const forwarded = forwardedRead(call);
       if (forwarded !== null) return yield* resultOf(forwarded);

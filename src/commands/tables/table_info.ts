@@ -16,7 +16,6 @@ import { ArgumentCopy } from "../rows/argument_copy.ts";
 import { erasedCountOf, erasedKeysOf, isRewritePending } from "./erased_rows.ts";
 import { openedFileVersion } from "./file_version.ts";
 import { diskReadsOf, isResident } from "./resident_versions.ts";
-import { badPagesOf } from "./scrub_results.ts";
 import { OUTDATED, type ReadCall, readInAttempts } from "./read_attempts.ts";
 import { keptCount, orErrorReply } from "./table_changes.ts";
 import { isUnsettled, settleTable } from "./table_settling.ts";
@@ -119,7 +118,7 @@ function* inspectFile(
     return {
       ...known,
       schema: erased?.reduce(schema) ?? schema,
-      badCount: badPagesOf(services, fileName),
+      badCount: services.versionMemory.badPagesOf(fileName),
     };
   } catch (error) {
     TableError.from(error);

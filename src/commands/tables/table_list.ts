@@ -2,12 +2,14 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { ReplyCursor } from "../../bytes/reply_cursor.ts";
 import { TABLE_PREFIX } from "../../config/table_prefix.ts";
+import { SYNTAX } from "../../protocol/error_replies.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { parseTableKey } from "../../tables/table_keys.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
 import { runInTimeSlices } from "../context/turns.ts";
+import { askManager } from "./manager_requests.ts";
 import { argumentsOf, nextString } from "./owner_requests.ts";
 import { orErrorReply } from "./table_changes.ts";
 import { TableStore } from "./table_store.ts";
@@ -17,14 +19,28 @@ const MINUS = 45;
 
 type Client = Pick<CommandContext, "services" | "session">;
 
+/** TABLE.LIST [FILES] */
 export function tableList(c: CommandContext): void {
   const { services, session, isInTransaction } = c;
+  if (c.argCount > 1) return listFiles(c);
   if (isInTransaction && services.cluster?.slots.isShared) {
     throw new TableError(
       "tables are in several groups, so a transaction or script cannot list them",
     );
   }
   runInTimeSlices(c, orErrorReply(listTables({ services, session }, TableStore.of(c))));
+}
+
+/** Replies with the files on this server that no version names. */
+function listFiles(c: CommandContext): void {
+  if (c.argCount > 2 || !c.argIs(1, "FILES")) throw TableError.of(SYNTAX);
+  if (c.isInTransaction) throw new TableError("a transaction or script cannot list the files");
+  c.park(
+    askManager(c.services, "listUnnamed").then(
+      (files): Finish => (reply) => writeValue(reply, files.map((file) => ({ ...file }))),
+      (error): Finish => (reply) => reply.error(TableError.from(error).reply),
+    ),
+  );
 }
 
 /** It starts again if slots have moved meanwhile. */

@@ -1,7 +1,7 @@
 // TABLE.SWITCH and TABLE.DROP.
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { hasFiles, type Manifest, versionOf } from "../../tables/manifest.ts";
+import { hasFiles, versionOf } from "../../tables/manifest.ts";
 import { TableError } from "../../tables/table_error.ts";
 import { manifestKey } from "../../tables/table_keys.ts";
 import { switchedTo, trimmed, without } from "../../tables/version_states.ts";
@@ -113,7 +113,7 @@ export const DROP: Change = {
 function dropTable(c: CommandContext, name: string): void {
   const tables = TableStore.of(c);
   const existed = tables.copyOf(manifestKey(name), 0) !== null;
-  const before = readableManifest(tables, name);
+  const before = tables.readableManifestOf(name);
   if (!writeManifest(c, name, null)) return;
   removeErasedIds(c, name);
   if (existed) noteChange(c, 1);
@@ -123,13 +123,4 @@ function dropTable(c: CommandContext, name: string): void {
     ? askManager(c.services, "sweep", c.session.databaseNumber, name)
     : undefined;
   updateAndReply(c, (reply) => reply.integer(existed ? 1 : 0), swept);
-}
-
-function readableManifest(tables: TableStore, name: string): Manifest | null {
-  try {
-    return tables.manifestOf(name);
-  } catch (error) {
-    TableError.from(error);
-    return null;
-  }
 }

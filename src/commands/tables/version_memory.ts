@@ -18,6 +18,8 @@ export interface ResidentPages {
 export interface VersionMemory {
   pagesOf(fileName: string): ResidentPages | undefined;
   indexOf(fileName: string): FileIndex | undefined;
+  /** Returns the number of damaged pages that have been found in a file. */
+  badPagesOf(fileName: string): number;
   /** Calls `listener` whenever a file's shared index has come or gone. */
   onIndexChange(listener: (fileName: string) => void): void;
 }

@@ -1,4 +1,4 @@
-// The metrics of versioned tables. `server/tables/table_watch.ts` keeps their figures current.
+// The metrics of versioned tables. `table_storage/table_watch.ts` keeps their figures current.
 import { toWallMs } from "../../clock.ts";
 import { group, type MetricGroup } from "./metric_group.ts";
 
@@ -19,7 +19,7 @@ export const TABLE_GROUPS: readonly MetricGroup[] = [
     { help: "Versions whose files still hold erased rows.", read: (it) => it.pendingRewrites, prometheus: "mayfly_table_rewrites_pending" },
     { help: "1 if the last attempt to rewrite one of these files has failed.",
       read: (it) => Number(it.hasFailedRewrite), prometheus: "mayfly_table_rewrite_failed" },
-    { help: "1 if a part of a kept version is missing or damaged. Footers are checked every minute, and pages by a slow scrub.",
+    { help: "1 if a part of a kept version is missing or damaged. Footers are checked every minute, at about one a second, and pages by a slow scrub.",
       read: (it) => it.isDamaged === null ? null : Number(it.isDamaged), prometheus: "mayfly_table_damaged" },
     { help: "1 if a load has stopped without a commit or an abort.",
       read: (it) => Number(it.isAbandoned), prometheus: "mayfly_table_load_abandoned" },

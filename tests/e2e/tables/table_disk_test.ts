@@ -1,5 +1,5 @@
 // suite: long
-// The files of tables: the space that a load reserves, and when the collector deletes them.
+// The files of tables: the space that a load reserves, and when they are deleted.
 import assert from "node:assert/strict";
 import { statfsSync } from "node:fs";
 import {
@@ -31,7 +31,7 @@ function startOn({ path }: SmallDisk, maxmemory: string): Promise<RunningServer>
   });
 }
 
-/** A change of any table replies once the collector has run. */
+/** A change of any table replies once the unnamed files are deleted. */
 async function collect(server: RunningServer, folder: DataDirectory): Promise<void> {
   await table(0, server, ...loadOf(folder, 1, 0.1, "other"));
   await table(0, server, "drop", "other");
@@ -132,7 +132,7 @@ Deno.test(
   },
 );
 
-Deno.test("files go after FLUSHDB, SWAPDB and FLUSHALL, but not beside a damaged manifest", async () => {
+Deno.test("files go after FLUSHDB, SWAPDB and FLUSHALL, but not those of a damaged manifest", async () => {
   using folder = new DataDirectory();
   using data = new DataDirectory();
   await using server = await startServer({ flags: data.flags("never"), workers: 2 });
@@ -147,9 +147,13 @@ Deno.test("files go after FLUSHDB, SWAPDB and FLUSHALL, but not beside a damaged
   const manifest = await ask(server, "GET", MANIFEST) as string;
   await ask(server, "SET", MANIFEST, "{");
   await collect(server, folder);
-  assert.equal(tableFilesIn(data).length, 2);
+  assert.equal(tableFilesIn(data).length, 1);
+  await server.untilLogged(/table 'users': its manifest cannot be read/);
+  assert.match(
+    await table(1, server, "status"),
+    /stays because its table's manifest cannot be read/,
+  );
   await ask(server, "SET", MANIFEST, manifest);
-  await until("the other table's file goes", () => tableFilesIn(data).length === 1);
   assert.equal(await nightOf(server, 100), 1);
   await ask(server, "FLUSHALL");
   await until("the last file goes", () => tableFilesIn(data).length === 0);

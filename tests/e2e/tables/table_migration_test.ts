@@ -125,7 +125,7 @@ Deno.test("a table that is copied key by key is converted only once it is whole"
   await server.untilLogged(/cannot be used until it is turned into files: its page .* is missing/);
   assert.equal((await manifestOf(server)).format, 1);
   using folder = new DataDirectory();
-  await exports(0, server, `${folder.path}/dump.rdb`);
+  await exports(1, server, `${folder.path}/dump.rdb`);
   assert.deepEqual(stringsIn(`${folder.path}/dump.rdb`), new Map(rest));
   await storeStrings(server, [first]);
   await untilNoStrings(server);

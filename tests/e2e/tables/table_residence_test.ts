@@ -11,10 +11,10 @@ import {
   untilResident,
 } from "../../support/data/resident_tables.ts";
 import { BY_ID, nightFile, table } from "../../support/data/versioned_tables.ts";
-import { needsLinux } from "../../support/needs.ts";
+import { needs, needsLinux } from "../../support/needs.ts";
 import { until } from "../../support/polling.ts";
 import { DataDirectory } from "../../support/servers/data_directory.ts";
-import { ask } from "../../support/servers/node_group.ts";
+import { ask, NodeGroup } from "../../support/servers/node_group.ts";
 import { statusMib } from "../../support/servers/process_memory.ts";
 import { type RunningServer, startServer } from "../../support/servers/server.ts";
 import { ServerClock } from "../../support/servers/server_clock.ts";
@@ -23,6 +23,7 @@ const MIB = 2 ** 20;
 const ROWS = 512;
 const SOME = ids(-2, 100);
 const NO_EVICTION = ["--maxmemory", "32mb", "--maxmemory-policy", "noeviction"];
+const FULL_CACHE = ["--maxmemory", "32mb", "--cache-rule", "cache:* evict=yes"];
 const KIB_VALUE = "v".repeat(1000);
 
 /** Loads a version of a little more than `mib`. */
@@ -156,23 +157,38 @@ Deno.test("a version stays for a write that cannot fit without it either", async
   assert.deepEqual(await residentVersions(server), [1]);
 });
 
-Deno.test("the smaller tables are preferred, and all follow maxmemory", async () => {
-  await using server = await startServer({ workers: 2, flags: NO_EVICTION });
-  await load(server, 1, 22, "large");
-  await load(server, 1, 1, "small");
-  assert.deepEqual(await residentVersions(server, "large"), [1]);
-  await load(server, 1, 12, "medium");
-  await untilResident(server, [1], "medium");
-  assert.deepEqual(await residentVersions(server, "large"), []);
-  await ask(server, "CONFIG", "SET", "maxmemory", "48mb");
-  await untilResident(server, [1], "large");
-  await writeAll(server, sets(6000));
-  await ask(server, "CONFIG", "SET", "maxmemory", "20mb");
-  await untilResident(server, [], "medium");
-  assert.deepEqual(await residentVersions(server, "large"), []);
-  assert.deepEqual(await residentVersions(server, "small"), [1]);
-  for (const name of ["large", "medium", "small"]) await readNight(server, SOME, ROWS, name);
+Deno.test("a rewrite and a refresh beside a full cache evict no second copy's worth", async () => {
+  using folder = new DataDirectory();
+  const flags = [...folder.flags("never"), ...FULL_CACHE];
+  await using server = await startServer({ workers: 2, flags });
+  await load(server, 1, 12);
+  await writeAll(server, sets(25_000, "cache"));
+  const keyCount = Number(await ask(server, "DBSIZE"));
+  assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", "500"), 1);
+  assert.equal(await ask(server, "COMPACT"), "+OK");
+  await untilResident(server, [1]);
+  await load(server, 2, 12);
+  await untilResident(server, [2]);
+  assert.equal(await readNight(server, SOME, ROWS), 2);
+  assert.ok(Number(await ask(server, "DBSIZE")) > 0.95 * keyCount);
 });
+
+Deno.test(
+  "a replica with a full cache keeps a version resident like its primary",
+  needs("nats-server"),
+  async () => {
+    await using cluster = await NodeGroup.start();
+    const nodes = await cluster.addPair(...FULL_CACHE);
+    await writeAll(nodes[0], sets(35_000, "cache"));
+    for (const night of [1, 2]) {
+      await load(nodes[0], night, 12);
+      for (const node of nodes) await untilResident(node, [night]);
+      await writeAll(nodes[0], sets(5000, `cache:${night}`));
+    }
+    assert.ok(await infoNumber(nodes[1], "used_memory") < 34 * MIB);
+    assert.doesNotMatch(cluster.output, /keys need its memory/);
+  },
+);
 
 Deno.test(
   "without FFI, the memory of a dropped version returns too",

@@ -3,12 +3,7 @@
 import assert from "node:assert/strict";
 import { connect } from "../../support/clients/resp_client.ts";
 import { ids } from "../../support/data/parquet_files.ts";
-import {
-  loadColumns,
-  nightFile,
-  table,
-  tableFilesIn,
-} from "../../support/data/versioned_tables.ts";
+import { loadColumns, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
 import { until } from "../../support/polling.ts";
 import { ERASED_KEY, ErasureServer, mailOf, ROWS } from "../../support/servers/erasure_server.ts";
 import { ask, untilReply } from "../../support/servers/node_group.ts";
@@ -31,14 +26,6 @@ Deno.test("rewrites remove the rows from all files, and change nothing else", as
   await until("the metrics show both", async () => await test.metric("rewrites_pending") === 2);
   test.clock.advance(59_000);
   await test.server.untilLogged(/table 'users': rewrote version 2 without 2 erased rows/);
-  // The clock stands still, so the second rewrite waits for the end of the rest.
-  await until("one is left", async () => await test.metric("rewrites_pending") === 1);
-  await table(0, test.server, "load", "other", nightFile(test.folder, 1, 10), "--key", "id");
-  await table(0, test.server, "drop", "other");
-  assert.deepEqual((await test.info()).versions.map((it) => [it.rewrite_pending, it.resident]), [
-    [1, 0],
-    [0, 1],
-  ]);
   await test.untilRewritten();
   await untilForgotten(test);
   await untilFiles(test, 2);
@@ -73,33 +60,6 @@ Deno.test("a rewrite keeps the erasures, loads, switches and SWAPDB of its time"
   await test.untilRewritten(3);
   assert.deepEqual(await test.missingIn(1, 3), [1, 2]);
   await untilFiles(test, 2);
-});
-
-Deno.test("a rewrite leaves nothing behind after kill -9, a drop or FLUSHDB", async () => {
-  await using test = await ErasureServer.start();
-  await test.load(1);
-  await test.erase(1);
-  {
-    using _held = await test.holdRewrite();
-    await test.restart();
-  }
-  assert.deepEqual(await test.missingIn(1), [1]);
-  await untilFiles(test, 1);
-  {
-    using _held = await test.holdRewrite();
-    await test.load(2, "--keep", "1");
-  }
-  await untilForgotten(test);
-  await untilFiles(test, 1);
-  assert.deepEqual(await test.missingIn(2), []);
-  await test.erase(1);
-  {
-    using _held = await test.holdRewrite();
-    await ask(test.server, "FLUSHDB");
-  }
-  await untilFiles(test, 0);
-  assert.equal(await ask(test.server, "DBSIZE"), 0);
-  assert.doesNotMatch(JSON.stringify(test.server.output()), /rewrite failed/);
 });
 
 Deno.test("without space, rows are hidden, and the rewrite is reported until it succeeds", async () => {

@@ -12,7 +12,9 @@ import { openStreams } from "../../support/servers/nats_servers.ts";
 import { ask, NodeGroup, untilReply } from "../../support/servers/node_group.ts";
 import type { RunningServer } from "../../support/servers/server.ts";
 import {
+  flipByte,
   loadOf,
+  purgeTables,
   storedIds,
   tableFolderOf,
   untilFiles,
@@ -37,21 +39,6 @@ async function restart(
 ): Promise<RunningServer> {
   if (cluster.nodes.includes(node)) await cluster.kill(node);
   return await cluster.add("--data-dir", cluster.dataDirs.get(node)!, ...flags);
-}
-
-async function purgeTables(cluster: NodeGroup): Promise<void> {
-  await using streams = await openStreams(cluster.nats.urls[0]);
-  const { chunks, subject } = streams.tablePlaceOf(1);
-  await chunks.purge(`${subject}.>`);
-}
-
-function flipByte(path: string, offset: number): void {
-  using file = Deno.openSync(path, { read: true, write: true });
-  const byte = new Uint8Array(1);
-  file.seekSync(offset, Deno.SeekMode.Start);
-  file.readSync(byte);
-  file.seekSync(offset, Deno.SeekMode.Start);
-  file.writeSync(Uint8Array.of(~byte[0]));
 }
 
 Deno.test("the nodes and JetStream repair each other's copies", NATS, async (test) => {
@@ -146,10 +133,12 @@ Deno.test(
     assert.match(`${await ask(node, ...FIRST_ROW)}`, /^-TRYAGAIN .*does not exist/);
     await node.untilLogged(/cannot download the file .*does not have it/);
     assert.match(await table(1, node, "status", "users"), /incomplete/);
+    await untilReply(node, /cluster_problem:table 'users': version 1 /, "INFO", "replication");
 
     // A replica that still has it gives it back.
     await restart(cluster, first);
     await untilReply(node, /^night,1,/, ...FIRST_ROW);
+    await untilReply(node, /cluster_problem:none/, "INFO", "replication");
     assert.equal(
       Buffer.compare(Deno.readFileSync(await servedPathOf(cluster, node)), Deno.readFileSync(path)),
       0,

@@ -120,7 +120,7 @@ Deno.test("a backup has what is left of a damaged table, and a restore says so",
   await using target = await startServer();
   {
     await using server = await start(data);
-    await exports(0, server, file);
+    await exports(1, server, file);
     await server.untilLogged(/backup lacks version 1.*backup has 1 damaged page of version 2/s);
   }
   assert.match(await imports(1, target, file), /restored, but its copy has 1 damaged page/);

@@ -260,8 +260,8 @@ Deno.test("a write's reply changes only with the commands of other clients", asy
   assert.match(`${await step("BEGIN", "UPDATES")}`, /syntax error/);
   await step("BEGIN");
   await step("CREATE", "100");
+  assert.match(`${await step("RENEW", "50")}`, /^-ERR wrong number/);
   const count = await step("WRITE", "0", "0", "a");
-  assert.match(`${await step("RENEW", "50")}`, /^-ERR (?:syntax error|wrong number)/);
   assert.equal(await step("RENEW", "50", "writing", "0"), "+OK");
   assert.equal(await step("WRITE", "0", "1", "b"), count);
   await ask(server, "GET", "other");

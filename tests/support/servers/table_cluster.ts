@@ -99,3 +99,19 @@ export async function untilFiles(
     },
   );
 }
+
+/** Deletes the first group's copies from JetStream. */
+export async function purgeTables(cluster: NodeGroup): Promise<void> {
+  await using streams = await openStreams(cluster.nats.urls[0]);
+  const { chunks, subject } = streams.tablePlaceOf(1);
+  await chunks.purge(`${subject}.>`);
+}
+
+export function flipByte(path: string, offset: number): void {
+  using file = Deno.openSync(path, { read: true, write: true });
+  const byte = new Uint8Array(1);
+  file.seekSync(offset, Deno.SeekMode.Start);
+  file.readSync(byte);
+  file.seekSync(offset, Deno.SeekMode.Start);
+  file.writeSync(Uint8Array.of(~byte[0]));
+}

@@ -175,6 +175,7 @@ export class SimulatedNode implements StateActions {
     const link = new LogDriver(this.link, () => this.nowMs);
     this.member = new GroupMember({
       mayClaim: () => true,
+      lackedFileCount: () => 0,
       node: this.node,
       group: GROUP,
       members: this.members,

@@ -1,8 +1,5 @@
 // Simulated time. Events run in time order, and pending promises settle between them.
 
-/** The longest chain of awaits that one event may cause. */
-const PROMISE_DEPTH = 8;
-
 interface Event {
   readonly atMs: number;
   readonly order: number;
@@ -14,6 +11,9 @@ export class SimulatedTime {
   #count = 0;
   /** A min-heap by time. */
   readonly #events: Event[] = [];
+
+  /** `promiseDepth` is the longest chain of awaits that one event may cause. */
+  constructor(readonly promiseDepth: number = 8) {}
 
   after(ms: number, run: () => void): void {
     const events = this.#events, event = { atMs: this.nowMs + ms, order: this.#count++, run };
@@ -32,7 +32,7 @@ export class SimulatedTime {
       const event = this.#take();
       this.nowMs = event.atMs;
       event.run();
-      for (let i = 0; i < PROMISE_DEPTH; i++) await null;
+      for (let i = 0; i < this.promiseDepth; i++) await null;
     }
     this.nowMs = endMs;
   }

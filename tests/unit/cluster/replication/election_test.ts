@@ -21,6 +21,7 @@ const VIEW: ElectionView = {
   hasSeed: false,
   hasRival: false,
   isPreferred: false,
+  lackedFileCount: 0,
 };
 
 /** Returns the time of the claim beside one peer, whose last heartbeat arrived at time 0. */
@@ -53,6 +54,13 @@ Deno.test("claimAtMs() ranks replicas by preference, progress and node ID", () =
   assert.equal(claimBeside({ node: "a" }), secondMs);
   assert.equal(claimBeside({ node: "a", last: recordAt(9) }), CLAIM_MS);
   assert.equal(claimBeside({ node: "a" }, { isPreferred: true }), CLAIM_MS);
+});
+
+Deno.test("claimAtMs() prefers, among equal logs, the replica that has the tables' files", () => {
+  const secondMs = CLAIM_MS + CLAIM_RANK_MS;
+  assert.equal(claimBeside({}, { lackedFileCount: 1 }), secondMs);
+  assert.equal(claimBeside({ node: "a", lackedFileCount: 2 }, { lackedFileCount: 1 }), CLAIM_MS);
+  assert.equal(claimBeside({ last: recordAt(11), lackedFileCount: 1 }, { logEnd: 11 }), secondMs);
 });
 
 Deno.test("claimAtMs() waits longer for a live primary, and not at all after it resigns", () => {

@@ -1,0 +1,43 @@
+// Writes a copy of a version's file without its erased rows.
+import { followLog } from "../../commands/tables/erased_rows.ts";
+import { TableStore } from "../../commands/tables/table_store.ts";
+import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
+import { ErasedKeys } from "../../tables/erased_keys.ts";
+import { FileBuilder, type FileChunk } from "../../tables/file_builder.ts";
+import { fileBytesOf, fileNameOf } from "../../tables/file_format.ts";
+import { readDescription, readIndex } from "../../tables/file_reading.ts";
+import { SurvivingPages } from "../../tables/surviving_pages.ts";
+import { DamagedPage } from "../../tables/table_error.ts";
+import type { RewriteOrder, RewrittenFile } from "../life/ports.ts";
+import type { TableHost } from "../table_host.ts";
+
+/** See `Disk`. Each page keeps its length, so that the copy's is known before any is read. */
+export function* writeCopy(
+  { engine, folder }: TableHost,
+  order: RewriteOrder,
+): WaitingWork<RewrittenFile> {
+  const { store, clock, services: { settings } } = engine;
+  const { table: { name, database }, version, copyName } = order;
+  const tables = new TableStore(store, settings.databaseAt(database), clock.nowMs());
+  const erased = followLog(tables, name, version, new ErasedKeys());
+  using source = folder.open(fileNameOf(name, version.id));
+  const description = yield* readDescription(source);
+  const index = yield* readIndex(source, description);
+  const { firstSlices, starts } = index;
+  const pages = new SurvivingPages(source, description, index, erased);
+  const bytes = fileBytesOf({ ...description, ...pages.contents });
+  yield* resultOf(order.create([{ fileName: copyName, bytes }]));
+  const builder = new FileBuilder({ ...description, firstSlices }, description.unitBits);
+  const write = (chunk: FileChunk): WaitingWork =>
+    resultOf(folder.write(copyName, chunk.offset, chunk.bytes));
+  while (!pages.isDone) {
+    const { number } = pages;
+    const page = yield* pages.next();
+    if (page === null && !order.acceptsDamage) throw new DamagedPage(source.fileName, number);
+    // A damaged page stays damaged, but loses its bytes, which may be an erased row's.
+    builder.add(page, starts[number + 1] - starts[number]);
+    if (builder.isFull) yield* write(builder.take());
+  }
+  for (const chunk of builder.finish(pages.contents)) yield* write(chunk);
+  return { bytes, erasedCount: erased.count };
+}
