@@ -5,7 +5,7 @@ import type { Services } from "../commands/services.ts";
 import { askPeer } from "../commands/tables/peer_requests.ts";
 import type { StoredTables, TableStorageRequest } from "../process/cluster_requests.ts";
 import { NODE_PRIMARY } from "../process/shared_cluster_state.ts";
-import { TableError } from "../tables/table_error.ts";
+import { TableError } from "../table_format/table_error.ts";
 import type { TableDisk } from "./disk/table_disk.ts";
 import type { Group, Node } from "./life/ports.ts";
 

@@ -7,7 +7,7 @@ import { lateImport, LoadFailure } from "../runtime/late_import.ts";
 import { awaitInRuntime } from "../runtime/runtime_work.ts";
 import { SECOND_MS } from "../runtime/second_timer.ts";
 import { manifestsAdded } from "../store/store.ts";
-import { TableError } from "../tables/table_error.ts";
+import { TableError } from "../table_format/table_error.ts";
 import type { WorkerFolder } from "./disk/worker_folder.ts";
 import type { WorkerMemory } from "./memory/worker_memory.ts";
 

@@ -9,7 +9,7 @@ import {
   slotOfRecord,
   type Store,
 } from "../store/store.ts";
-import { parseTableKey, TABLE_NAME } from "../tables/table_keys.ts";
+import { parseTableKey, TABLE_NAME } from "../table_format/table_keys.ts";
 
 const CHAINS_PER_STEP = 64;
 

@@ -8,7 +8,7 @@ import {
   NEW_MANIFEST,
   servedVersion,
   totalBytesOf,
-} from "../tables/manifest.ts";
+} from "../table_format/manifest.ts";
 import type { TableFigures } from "../telemetry/table_figures.ts";
 import type { TableChanges, WatchedTable } from "./life/ports.ts";
 import type { Scheduler } from "./life/scheduler.ts";

@@ -10,7 +10,7 @@ export const TESTS_BY_FOLDERS: Readonly<Record<string, string>> = {
     "commands/ unit/engine contract/ matrix/ fuzz/ e2e/clients",
   "wal persistence": "crash/ persistence/ unit/wal sim/log sim/ring",
   "disk_cache": "disk_cache missing_keys",
-  "cli rdb tables": "e2e/persistence e2e/tables import wal_tools",
+  "cli rdb table_format table_storage": "e2e/persistence e2e/tables import wal_tools",
   "cluster": "cluster sim/group sim/slot_moves",
   "server protocol runtime": "e2e/tcp e2e/http",
   "proxy": "proxy recordings",

@@ -78,7 +78,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "runtime",
   ],
   cli: [
-    "tables",
+    "table_format",
     "startup",
     "telemetry",
     "cluster/migration",
@@ -113,7 +113,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ),
   table_storage: [
     "server",
-    "tables",
+    "table_format",
     "engine",
     "commands",
     "telemetry",
@@ -127,7 +127,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   dashboard: ["commands", "telemetry", "store", "process", "config", "bytes"],
   server: [
     "dashboard",
-    "tables",
+    "table_format",
     "engine",
     "commands",
     "pubsub",
@@ -156,7 +156,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     "bytes",
   ],
   commands: [
-    "tables",
+    "table_format",
     "disk_cache",
     "json",
     "keyspace",
@@ -175,7 +175,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   pubsub: ["telemetry", "store", "process", "config", "bytes"],
   search: ["json", "store", "wal", "config", "bytes"],
   json: ["bytes"],
-  tables: ["config", "bytes"],
+  table_format: ["config", "bytes"],
   telemetry: ["store", "process", "config", "bytes"],
   persistence: ["store", "wal", "config", "bytes"],
   store: ["config", "bytes"],
@@ -264,7 +264,14 @@ const HOST_FILES: readonly string[] = [
   "src/wal/disk/disk.ts",
   "src/wal/disk/disk_space.ts",
 ];
-const HOST_FOLDERS: readonly string[] = ["cli", "startup", "server", "proxy", "runtime", "table_storage/disk"].map((
+const HOST_FOLDERS: readonly string[] = [
+  "cli",
+  "startup",
+  "server",
+  "proxy",
+  "runtime",
+  "table_storage/disk",
+].map((
   name,
 ) => `src/${name}/`);
 const HOST_MODULES =

@@ -1,7 +1,13 @@
 // Turns a column's typed cells into what a hash's field holds: floats, exact text, or a raw float32 vector.
-import { ListValue } from "../../tables/list_value.ts";
-import { numberReader } from "../../tables/number_values.ts";
-import { isFloat, isScalar, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { ListValue } from "../../table_format/list_value.ts";
+import { numberReader } from "../../table_format/number_values.ts";
+import {
+  isFloat,
+  isScalar,
+  type ValueType,
+  VARIABLE,
+  widthOf,
+} from "../../table_format/value_type.ts";
 import { readAs } from "../parquet/cell_conversion.ts";
 import { Cells, VARYING } from "../parquet/cells.ts";
 import { type ColumnType, mapCells } from "../parquet/column.ts";

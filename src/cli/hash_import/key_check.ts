@@ -1,6 +1,6 @@
 // The first pass over a table, which checks its keys before anything is written.
 import { KEY_BYTES_BOUND } from "../../limits.ts";
-import { isDecimal, isFloat, isScalar } from "../../tables/value_type.ts";
+import { isDecimal, isFloat, isScalar } from "../../table_format/value_type.ts";
 import type { Cells } from "../parquet/cells.ts";
 import type { ParquetDataset, Slice } from "../parquet/parquet_dataset.ts";
 import { isAllowed } from "../rows/allowed_checks.ts";

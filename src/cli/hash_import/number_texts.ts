@@ -1,6 +1,6 @@
 // The exact text of integers, decimals and times, which are all integers with a scale.
 import { INTEGER_BYTES_MAX, writeInteger } from "../../bytes/number_format.ts";
-import { isDecimal, type ValueType } from "../../tables/value_type.ts";
+import { isDecimal, type ValueType } from "../../table_format/value_type.ts";
 import { digitsOf } from "../parquet/cell_conversion.ts";
 import { Cells, VARYING } from "../parquet/cells.ts";
 import { hasSign, integerOf, smallIntegerOf } from "../parquet/integer_cells.ts";

@@ -1,6 +1,6 @@
 // Converts a file's cells exactly into those of the type that its column has in a table.
-import { numberReader } from "../../tables/number_values.ts";
-import { decimalText, timeText } from "../../tables/value_text.ts";
+import { numberReader } from "../../table_format/number_values.ts";
+import { decimalText, timeText } from "../../table_format/value_text.ts";
 import {
   isDate,
   isDecimal,
@@ -11,7 +11,7 @@ import {
   type ValueType,
   VARIABLE,
   widthOf,
-} from "../../tables/value_type.ts";
+} from "../../table_format/value_type.ts";
 import { Cells } from "./cells.ts";
 import { type Column, mapCells, type Reading } from "./column.ts";
 import { hasSign, integerCells, integerOf } from "./integer_cells.ts";

@@ -1,6 +1,6 @@
 // The columns of a table's file: their types, and the pages in which their values are read.
-import { DECIMAL128_DIGITS_MAX } from "../../tables/schema.ts";
-import { typeText, type ValueType } from "../../tables/value_type.ts";
+import { DECIMAL128_DIGITS_MAX } from "../../table_format/schema.ts";
+import { typeText, type ValueType } from "../../table_format/value_type.ts";
 import type { ReadableFile } from "../transfer/file_range.ts";
 import { Cells, NULL_INDEX } from "./cells.ts";
 

@@ -14,7 +14,7 @@ import {
   type ValueType,
   widthOf,
   withParts,
-} from "../../tables/value_type.ts";
+} from "../../table_format/value_type.ts";
 import { digitsOf } from "./cell_conversion.ts";
 import { type ColumnType, decimalType } from "./column.ts";
 

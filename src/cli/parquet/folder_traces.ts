@@ -1,6 +1,6 @@
 // The files that show that a folder's Parquet files are not exactly its table's rows.
 import { basename, dirname } from "node:path";
-import { jsonIn } from "../../tables/stored_json.ts";
+import { jsonIn } from "../../table_format/stored_json.ts";
 import { bytesOf, type FileTree, isA } from "../sources/file_tree.ts";
 
 /** The folders in which Spark, Hive and rsync keep unfinished files. */

@@ -2,7 +2,7 @@
 //
 // Each is a little-endian integer of one or more words. That may be wider than its type, as Parquet's int8
 // is, or a value that the type cannot hold. Only an unsigned type's cells of up to two words have no sign.
-import { isUnsigned, type ValueType } from "../../tables/value_type.ts";
+import { isUnsigned, type ValueType } from "../../table_format/value_type.ts";
 import { Cells } from "./cells.ts";
 
 /** An integer whose second word is below this in size is exact as a double. */

@@ -1,6 +1,6 @@
 // Converts the value in a `column=value` folder's name into the cell that a stored column would give.
-import { parseIsoTime } from "../../tables/value_text.ts";
-import { isDate, isDecimal, isFloat, isInteger, widthOf } from "../../tables/value_type.ts";
+import { parseIsoTime } from "../../table_format/value_text.ts";
+import { isDate, isDecimal, isFloat, isInteger, widthOf } from "../../table_format/value_type.ts";
 import { digitsOf } from "./cell_conversion.ts";
 import { UUID } from "./cell_conversion.ts";
 import { Cells } from "./cells.ts";

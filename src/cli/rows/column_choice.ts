@@ -1,5 +1,5 @@
 // The columns that a load takes from a file, and the errors about that choice.
-import { isInteger } from "../../tables/value_type.ts";
+import { isInteger } from "../../table_format/value_type.ts";
 import { EXIT_USAGE, ToolFailure } from "../tool_failure.ts";
 import type { ColumnType } from "../parquet/column.ts";
 import { isUnnamedIndex } from "../parquet/format/pandas_columns.ts";

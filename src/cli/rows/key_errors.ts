@@ -1,6 +1,6 @@
 // The errors about keys that a load and an import share.
-import { ROW_BYTES_MAX } from "../../tables/schema.ts";
-import { isFloat } from "../../tables/value_type.ts";
+import { ROW_BYTES_MAX } from "../../table_format/schema.ts";
+import { isFloat } from "../../table_format/value_type.ts";
 import { type ColumnType, nameOf } from "../parquet/column.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { LatestRows } from "./latest_rows.ts";

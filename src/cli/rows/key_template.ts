@@ -1,6 +1,6 @@
 // The template of `--key`, such as `user:{user_id}`, which turns columns into keys.
 import { latin1 } from "../../bytes/latin1.ts";
-import { hasUnit, isDecimal, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { hasUnit, isDecimal, VARIABLE, widthOf } from "../../table_format/value_type.ts";
 import { Cells, VARYING } from "../parquet/cells.ts";
 import type { ColumnType } from "../parquet/column.ts";
 

@@ -2,7 +2,7 @@
 //
 // No value's bytes are the start of another's, so a further column decides only a tie. A null or a NaN is less
 // than any value.
-import { isFloat, isScalar, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { isFloat, isScalar, VARIABLE, widthOf } from "../../table_format/value_type.ts";
 import { convertedCells, scaledCells } from "../parquet/cell_conversion.ts";
 import { Cells, VARYING } from "../parquet/cells.ts";
 import { mapCells } from "../parquet/column.ts";

@@ -1,7 +1,13 @@
 // Finds the columns whose cells are not null, and yet have only NaN and nulls.
-import { ListValue } from "../../tables/list_value.ts";
-import { numberReader } from "../../tables/number_values.ts";
-import { isFloat, isScalar, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
+import { ListValue } from "../../table_format/list_value.ts";
+import { numberReader } from "../../table_format/number_values.ts";
+import {
+  isFloat,
+  isScalar,
+  type ValueType,
+  VARIABLE,
+  widthOf,
+} from "../../table_format/value_type.ts";
 import { NULL_INDEX } from "../parquet/cells.ts";
 import type { Page } from "../parquet/column.ts";
 

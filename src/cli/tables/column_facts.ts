@@ -1,5 +1,5 @@
 // What a schema records about the values of one column.
-import type { TableColumn } from "../../tables/schema.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
 import { ListLengths } from "./list_lengths.ts";
 
 export class ColumnFacts {

@@ -2,8 +2,8 @@
 //
 // A folder's partition columns follow its files' columns, and live columns follow both. So no writer
 // can put a new column after them, and the loader does.
-import { replyColumns } from "../../tables/live_columns.ts";
-import type { Schema, TableColumn } from "../../tables/schema.ts";
+import { replyColumns } from "../../table_format/live_columns.ts";
+import type { Schema, TableColumn } from "../../table_format/schema.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { TypedColumns } from "./typed_columns.ts";
 

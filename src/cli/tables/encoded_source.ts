@@ -1,5 +1,5 @@
 // The rows of a Parquet source in a table's form, shuffled by their hashes.
-import { seedOf } from "../../tables/page_format.ts";
+import { seedOf } from "../../table_format/page_format.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { latestLines } from "../rows/summary_lines.ts";
 import { findLatestRows, type KeptRows } from "./kept_rows.ts";

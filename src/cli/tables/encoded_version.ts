@@ -1,7 +1,7 @@
 // A version that has exactly the rows of one source.
-import type { Directory } from "../../tables/page_directory.ts";
-import { ABSENT } from "../../tables/page_format.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
+import type { Directory } from "../../table_format/page_directory.ts";
+import { ABSENT } from "../../table_format/page_format.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import { REPEATED } from "../rows/key_errors.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";

@@ -1,6 +1,6 @@
 // Sends a version to the server as a file.
-import { FileBuilder } from "../../tables/file_builder.ts";
-import { fileBytesOf } from "../../tables/file_format.ts";
+import { FileBuilder } from "../../table_format/file_builder.ts";
+import { fileBytesOf } from "../../table_format/file_format.ts";
 import type { RowRate } from "../rows/row_rate.ts";
 import type { LoadClaim } from "./load_claim.ts";
 import type { NewVersion } from "./new_version.ts";

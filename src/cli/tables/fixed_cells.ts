@@ -6,8 +6,8 @@ import {
   NAN_SINGLE,
   NULL_DOUBLE,
   NULL_SINGLE,
-} from "../../tables/row_layout.ts";
-import type { WordViews } from "../../tables/word_buffer.ts";
+} from "../../table_format/row_layout.ts";
+import type { WordViews } from "../../table_format/word_buffer.ts";
 import { NULL_INDEX } from "../parquet/cells.ts";
 import type { Page } from "../parquet/column.ts";
 

@@ -1,9 +1,9 @@
 // Counts the rows of a version in which a live cell hides the file's cell of the same column.
 import { counted } from "../../config/counted.ts";
-import { AMBIGUOUS, LiveKey } from "../../tables/live_key.ts";
-import { PageScheme } from "../../tables/page_format.ts";
-import type { LiveColumns } from "../../tables/schema.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { AMBIGUOUS, LiveKey } from "../../table_format/live_key.ts";
+import { PageScheme } from "../../table_format/page_format.ts";
+import type { LiveColumns } from "../../table_format/schema.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { ErrorReply } from "../client/connection.ts";
 import { Cells } from "../parquet/cells.ts";
 import { RowBatch } from "../rows/row_batch.ts";

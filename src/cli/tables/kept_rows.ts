@@ -1,9 +1,9 @@
 // `--latest` for a versioned table: finds the rows to keep, with one partition in memory at a time.
 import { copyExactly } from "../../bytes/short_copy.ts";
-import { isVariable, RowLayout } from "../../tables/row_layout.ts";
-import { hashOf } from "../../tables/page_format.ts";
-import type { TableColumn } from "../../tables/schema.ts";
-import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+import { isVariable, RowLayout } from "../../table_format/row_layout.ts";
+import { hashOf } from "../../table_format/page_format.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
+import { copyWords, WordBuffer } from "../../table_format/word_buffer.ts";
 import { Cells } from "../parquet/cells.ts";
 import { ColumnCursor } from "../parquet/column.ts";
 import type { ColumnView, OpenFile, ParquetDataset } from "../parquet/parquet_dataset.ts";

@@ -1,9 +1,9 @@
 // Encodes the keys of consecutive rows as a table stores them.
-import { numberReader } from "../../tables/number_values.ts";
-import { INTEGER_KEY_BYTES, keyKindOf, writeHexKey } from "../../tables/row_layout.ts";
-import type { TableColumn } from "../../tables/schema.ts";
-import { type ValueType, widthOf } from "../../tables/value_type.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { numberReader } from "../../table_format/number_values.ts";
+import { INTEGER_KEY_BYTES, keyKindOf, writeHexKey } from "../../table_format/row_layout.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
+import { type ValueType, widthOf } from "../../table_format/value_type.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { Cells, NULL_INDEX } from "../parquet/cells.ts";
 import type { ColumnCursor } from "../parquet/column.ts";
 

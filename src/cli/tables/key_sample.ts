@@ -1,8 +1,8 @@
 // A random sample of a served version's keys, which estimates how many of them a new version has.
-import { hashOf, type PageScheme, seedOf } from "../../tables/page_format.ts";
-import { RowLayout } from "../../tables/row_layout.ts";
-import type { SurvivingPages } from "../../tables/surviving_pages.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { hashOf, type PageScheme, seedOf } from "../../table_format/page_format.ts";
+import { RowLayout } from "../../table_format/row_layout.ts";
+import type { SurvivingPages } from "../../table_format/surviving_pages.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { partitionOf } from "./shuffle.ts";
 import { completed } from "./table_client.ts";
 

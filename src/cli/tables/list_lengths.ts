@@ -1,10 +1,10 @@
 // Finds whether a column's lists, or its vectors of Spark, have one length, which a matrix needs.
 import { counted } from "../../config/counted.ts";
-import { HAS_NULLS } from "../../tables/list_value.ts";
-import { numberReader } from "../../tables/number_values.ts";
-import type { TableColumn } from "../../tables/schema.ts";
-import { isSparkVector, NO_VECTOR, SparkVector } from "../../tables/spark_vector.ts";
-import { isNested } from "../../tables/value_type.ts";
+import { HAS_NULLS } from "../../table_format/list_value.ts";
+import { numberReader } from "../../table_format/number_values.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
+import { isSparkVector, NO_VECTOR, SparkVector } from "../../table_format/spark_vector.ts";
+import { isNested } from "../../table_format/value_type.ts";
 
 /** The first row with a length. */
 interface Example {

@@ -1,7 +1,7 @@
 // Checks a load's live columns against its file.
 import { KEY_BYTES_BOUND } from "../../limits.ts";
-import { AMBIGUOUS, LiveKey } from "../../tables/live_key.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
+import { AMBIGUOUS, LiveKey } from "../../table_format/live_key.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
 import {
   COLUMNS_MAX,
   hasSameType,
@@ -10,8 +10,8 @@ import {
   type Schema,
   STATUS_COLUMN,
   typeTextOf,
-} from "../../tables/schema.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+} from "../../table_format/schema.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { shown } from "../rows/key_errors.ts";
 import type { KeyEncoder } from "./key_encoder.ts";
 import type { LiveOptions } from "./live_options.ts";

@@ -1,7 +1,7 @@
 // The flags of `mayfly table load` that declare live columns.
 import { InvalidArgumentError, Option } from "commander";
-import { LIVE_TYPES, ROW_BYTES_MAX, type TableColumn } from "../../tables/schema.ts";
-import type { TypeName } from "../../tables/value_type.ts";
+import { LIVE_TYPES, ROW_BYTES_MAX, type TableColumn } from "../../table_format/schema.ts";
+import type { TypeName } from "../../table_format/value_type.ts";
 import type { KeyTemplate } from "../rows/key_template.ts";
 import { parseTemplate } from "../rows/table_options.ts";
 

@@ -2,9 +2,9 @@
 import { setImmediate } from "node:timers/promises";
 import { latin1 } from "../../bytes/latin1.ts";
 import { Backoff } from "../../runtime/backoff.ts";
-import type { FileChunk } from "../../tables/file_builder.ts";
-import { type LoadPhase, type Manifest, manifestBytes } from "../../tables/manifest.ts";
-import { LOST_FILE } from "../../tables/table_error.ts";
+import type { FileChunk } from "../../table_format/file_builder.ts";
+import { type LoadPhase, type Manifest, manifestBytes } from "../../table_format/manifest.ts";
+import { LOST_FILE } from "../../table_format/table_error.ts";
 import { ErrorReply, type RawReply } from "../client/connection.ts";
 import { onStopSignal } from "../stop_signal.ts";
 import type { Words } from "../transfer/log_reader.ts";

@@ -1,6 +1,6 @@
 // A version that a load or an update makes. Its rows are read and checked whole, before any page is built.
 import { sleep } from "../../runtime/sleep.ts";
-import type { Schema } from "../../tables/schema.ts";
+import type { Schema } from "../../table_format/schema.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import type { ColumnFacts } from "./column_facts.ts";

@@ -1,7 +1,7 @@
 // Builds a version's pages from runs of its rows, in the order of their numbers.
-import { type Directory, PageDirectory } from "../../tables/page_directory.ts";
-import { FIRST_END, PageScheme } from "../../tables/page_format.ts";
-import { copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+import { type Directory, PageDirectory } from "../../table_format/page_directory.ts";
+import { FIRST_END, PageScheme } from "../../table_format/page_format.ts";
+import { copyWords, WordBuffer } from "../../table_format/word_buffer.ts";
 import type { RowRun, SortedRows } from "./row_run.ts";
 
 export interface BuiltPage {

@@ -1,10 +1,15 @@
 // Chooses which slices of the hashes each page of a version has, so that the pages are equally full.
 import { grown } from "../../bytes/grown_array.ts";
-import { BLOCK_UNIT_BITS, CRC_BYTES, unitBitsFor, unitsOf } from "../../tables/file_format.ts";
-import { PAGES_MAX } from "../../tables/manifest.ts";
-import { type Directory, PAGE_SLICES_MAX, sliceOf } from "../../tables/page_directory.ts";
-import { BIN_BITS_MAX, headerWordsOf } from "../../tables/page_format.ts";
-import { padded } from "../../tables/word_buffer.ts";
+import {
+  BLOCK_UNIT_BITS,
+  CRC_BYTES,
+  unitBitsFor,
+  unitsOf,
+} from "../../table_format/file_format.ts";
+import { PAGES_MAX } from "../../table_format/manifest.ts";
+import { type Directory, PAGE_SLICES_MAX, sliceOf } from "../../table_format/page_directory.ts";
+import { BIN_BITS_MAX, headerWordsOf } from "../../table_format/page_format.ts";
+import { padded } from "../../table_format/word_buffer.ts";
 import type { RowRun } from "./row_run.ts";
 
 const BLOCK_BYTES = 2 ** BLOCK_UNIT_BITS;

@@ -1,6 +1,6 @@
 // The rows of one partition of a shuffle, in memory, with an index of their keys.
-import { ABSENT } from "../../tables/page_format.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
+import { ABSENT } from "../../table_format/page_format.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
 import { shown } from "../rows/key_errors.ts";
 import { RowRun } from "./row_run.ts";
 import type { Shuffle } from "./shuffle.ts";

@@ -1,7 +1,7 @@
 // The file of a kept version behind a connection. It reads ahead, so that the server and the tool overlap.
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { CHUNK_BYTES } from "../../tables/file_builder.ts";
-import type { ByteSource } from "../../tables/file_reading.ts";
+import { CHUNK_BYTES } from "../../table_format/file_builder.ts";
+import type { ByteSource } from "../../table_format/file_reading.ts";
 
 const BLOCKS_AHEAD = 2;
 /** Each block ahead takes a connection, which a short read, such as a load's sample, does not need. */

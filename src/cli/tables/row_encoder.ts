@@ -1,8 +1,8 @@
 // Turns a file's columns into a table's rows, a block at a time, and counts what the schema records.
-import { hashOf } from "../../tables/page_format.ts";
-import { type Cell, isVariable, RowLayout } from "../../tables/row_layout.ts";
-import { ROW_BYTES_MAX, type TableColumn } from "../../tables/schema.ts";
-import { copyBytes, copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+import { hashOf } from "../../table_format/page_format.ts";
+import { type Cell, isVariable, RowLayout } from "../../table_format/row_layout.ts";
+import { ROW_BYTES_MAX, type TableColumn } from "../../table_format/schema.ts";
+import { copyBytes, copyWords, WordBuffer } from "../../table_format/word_buffer.ts";
 import { Cells } from "../parquet/cells.ts";
 import { ColumnCursor } from "../parquet/column.ts";
 import { longRowError, shown } from "../rows/key_errors.ts";

@@ -3,7 +3,7 @@
 // The update's rows and deletions are hashed with the served version's seed, so all three arrive in the
 // order of their hashes. Each run is the overlap of some served pages with one partition. Its unchanged
 // rows stay where those pages have them, and the others are written after the pages.
-import { ABSENT } from "../../tables/page_format.ts";
+import { ABSENT } from "../../table_format/page_format.ts";
 import type { Partition } from "./partition.ts";
 import { RowPatcher } from "./row_patcher.ts";
 import { RowRun } from "./row_run.ts";

@@ -1,15 +1,15 @@
 // Makes a table's row from a row of an update, which may have only some of the columns.
 import { copyExactly } from "../../bytes/short_copy.ts";
-import { ABSENT } from "../../tables/page_format.ts";
+import { ABSENT } from "../../table_format/page_format.ts";
 import {
   type Cell,
   isNullCell,
   NONE,
   nullMarkOf,
   type RowLayout,
-} from "../../tables/row_layout.ts";
-import { ROW_BYTES_MAX } from "../../tables/schema.ts";
-import { copyBytes, copyWords, WordBuffer } from "../../tables/word_buffer.ts";
+} from "../../table_format/row_layout.ts";
+import { ROW_BYTES_MAX } from "../../table_format/schema.ts";
+import { copyBytes, copyWords, WordBuffer } from "../../table_format/word_buffer.ts";
 import { longRowError } from "../rows/key_errors.ts";
 import type { Partition } from "./partition.ts";
 import type { RowRun } from "./row_run.ts";

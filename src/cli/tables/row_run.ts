@@ -1,8 +1,8 @@
 // The rows of one range of hashes, in memory. A version is planned and built from consecutive runs.
 import { grown } from "../../bytes/grown_array.ts";
-import type { PageDirectory } from "../../tables/page_directory.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import type { PageDirectory } from "../../table_format/page_directory.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 
 export interface SortedRows {
   readonly words: WordBuffer;

@@ -1,5 +1,5 @@
 // Finds the facts of a column in rows that are already encoded.
-import { type Cell, isNullCell, nullMarkOf } from "../../tables/row_layout.ts";
+import { type Cell, isNullCell, nullMarkOf } from "../../table_format/row_layout.ts";
 import { shown } from "../rows/key_errors.ts";
 import { hasContent } from "./blank_columns.ts";
 import type { ColumnFacts } from "./column_facts.ts";

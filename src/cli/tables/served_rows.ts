@@ -1,11 +1,11 @@
 // Reads the rows of the version that an update changes, as runs of consecutive pages.
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import { CHUNK_BYTES } from "../../tables/file_builder.ts";
-import { type Version, versionOf } from "../../tables/manifest.ts";
-import { sliceOf } from "../../tables/page_directory.ts";
-import { hashOf, seedOf } from "../../tables/page_format.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { CHUNK_BYTES } from "../../table_format/file_builder.ts";
+import { type Version, versionOf } from "../../table_format/manifest.ts";
+import { sliceOf } from "../../table_format/page_directory.ts";
+import { hashOf, seedOf } from "../../table_format/page_format.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { RowRun } from "./row_run.ts";
 import { damagedVersion } from "./served_version.ts";
 import { completed, type TableClient } from "./table_client.ts";

@@ -2,8 +2,8 @@
 //
 // Such a column may be served in nanoseconds, or without a zone, and its readers depend on that.
 import { setImmediate } from "node:timers/promises";
-import type { Schema, TableColumn } from "../../tables/schema.ts";
-import { partsOf, typeText, type ValueType, withParts } from "../../tables/value_type.ts";
+import type { Schema, TableColumn } from "../../table_format/schema.ts";
+import { partsOf, typeText, type ValueType, withParts } from "../../table_format/value_type.ts";
 import { UnfitValue } from "../parquet/cell_conversion.ts";
 import { ColumnCursor, type ColumnType } from "../parquet/column.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";

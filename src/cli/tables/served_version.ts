@@ -1,8 +1,8 @@
 // What a load or an update learns about the served version, to compare the new one with it.
-import { type Manifest, type Version, versionOf } from "../../tables/manifest.ts";
-import { relatedSeed } from "../../tables/page_format.ts";
-import type { Schema } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { type Manifest, type Version, versionOf } from "../../table_format/manifest.ts";
+import { relatedSeed } from "../../table_format/page_format.ts";
+import type { Schema } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { KeySample } from "./key_sample.ts";
 import type { LoadClaim } from "./load_claim.ts";
 import { openVersionFile } from "./version_file.ts";

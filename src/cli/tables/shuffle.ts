@@ -1,5 +1,5 @@
 // Sorts rows into partitions by the highest bits of their hashes, in bounded memory.
-import { SLACK_BYTES, WordBuffer } from "../../tables/word_buffer.ts";
+import { SLACK_BYTES, WordBuffer } from "../../table_format/word_buffer.ts";
 import { Spool } from "../transfer/spool.ts";
 
 const PARTITION_BITS = 9;

@@ -1,15 +1,15 @@
 // What the `mayfly table` commands ask a server about its tables.
 import { runPaced, type WaitingWork } from "../../runtime/pacing.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import type { ByteSource } from "../../tables/file_reading.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import type { ByteSource } from "../../table_format/file_reading.ts";
 import {
   type Manifest,
   parseManifest,
   type Version,
   type VersionState,
-} from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { manifestKey } from "../../tables/table_keys.ts";
+} from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { manifestKey } from "../../table_format/table_keys.ts";
 import { type ClientOptions, endpointOf } from "../client/client_options.ts";
 import { type Endpoint, ErrorReply, type RawReply } from "../client/connection.ts";
 import type { Words } from "../transfer/log_reader.ts";

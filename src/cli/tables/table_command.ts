@@ -1,8 +1,8 @@
 // `mayfly table ...`: its subcommands and their flags. Their code is loaded on use.
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { SUBCOMMANDS } from "../../config/subcommands.ts";
-import { KEEP_MAX } from "../../tables/manifest.ts";
-import { TABLE_NAME, TABLE_NAME_RULE } from "../../tables/table_keys.ts";
+import { KEEP_MAX } from "../../table_format/manifest.ts";
+import { TABLE_NAME, TABLE_NAME_RULE } from "../../table_format/table_keys.ts";
 import { addClientOptions, integerParser, timeParser } from "../client/client_options.ts";
 import { EXIT_USAGE, ToolFailure, type ToolOutput } from "../tool_failure.ts";
 import { DATABASE_MAX } from "../transfer/server_source.ts";

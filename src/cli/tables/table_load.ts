@@ -1,5 +1,5 @@
 // `mayfly table load`: checks a file, stores it as a new version, and switches to it.
-import { randomId } from "../../tables/table_keys.ts";
+import { randomId } from "../../table_format/table_keys.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { ProgressLine } from "../transfer/progress_line.ts";
 import { missingKeyError } from "../rows/column_choice.ts";

@@ -6,8 +6,8 @@ import {
   type Version,
   versionOf,
   type VersionState,
-} from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
+} from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { ErrorReply } from "../client/connection.ts";
 import type { ToolOutput } from "../tool_failure.ts";
 import { columnLines } from "../rows/summary_lines.ts";

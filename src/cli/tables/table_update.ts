@@ -1,6 +1,6 @@
 // `mayfly table update`: makes a new version from the served one, some changed rows and some deletions.
-import type { Schema } from "../../tables/schema.ts";
-import { randomId } from "../../tables/table_keys.ts";
+import type { Schema } from "../../table_format/schema.ts";
+import { randomId } from "../../table_format/table_keys.ts";
 import { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { FileTree } from "../sources/file_tree.ts";
 import { openTree } from "../sources/source_tree.ts";

@@ -10,8 +10,14 @@ import {
   ROW_BYTES_MAX,
   STATUS_COLUMN,
   type TableColumn,
-} from "../../tables/schema.ts";
-import { isDate, isDecimal, partsOf, type ValueType, withParts } from "../../tables/value_type.ts";
+} from "../../table_format/schema.ts";
+import {
+  isDate,
+  isDecimal,
+  partsOf,
+  type ValueType,
+  withParts,
+} from "../../table_format/value_type.ts";
 import { readAs } from "../parquet/cell_conversion.ts";
 import { type Column, type ColumnType, type Page, rowCountOf } from "../parquet/column.ts";
 import type { OpenFile, ParquetDataset } from "../parquet/parquet_dataset.ts";

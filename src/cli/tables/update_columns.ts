@@ -1,7 +1,7 @@
 // Checks the columns of an update's sources against the served version, whose types their values get.
-import { liveNames } from "../../tables/live_columns.ts";
-import type { Schema, TableColumn } from "../../tables/schema.ts";
-import { isFloat, typeText } from "../../tables/value_type.ts";
+import { liveNames } from "../../table_format/live_columns.ts";
+import type { Schema, TableColumn } from "../../table_format/schema.ts";
+import { isFloat, typeText } from "../../table_format/value_type.ts";
 import { nameOf } from "../parquet/column.ts";
 import { isConvertible } from "../parquet/common_type.ts";
 import { isUnnamedIndex } from "../parquet/format/pandas_columns.ts";

@@ -3,8 +3,8 @@
 // The served file is read once to check and plan the new one, and again to build it. So no temporary file
 // holds the table, and the pages are as full as those of a whole load.
 import { counted } from "../../config/counted.ts";
-import { ABSENT } from "../../tables/page_format.ts";
-import { RowLayout } from "../../tables/row_layout.ts";
+import { ABSENT } from "../../table_format/page_format.ts";
+import { RowLayout } from "../../table_format/row_layout.ts";
 import type { ParquetDataset } from "../parquet/parquet_dataset.ts";
 import type { ProgressLine } from "../transfer/progress_line.ts";
 import { ColumnFacts } from "./column_facts.ts";

@@ -1,8 +1,13 @@
 // The differences from the served version that suggest a fault in the job that wrote a file.
-import { replyColumns, templateText } from "../../tables/live_columns.ts";
-import { isTimeKey, keyKindOf } from "../../tables/row_layout.ts";
-import { hasSameType, type Schema, type TableColumn, typeTextOf } from "../../tables/schema.ts";
-import { typeText, type ValueType } from "../../tables/value_type.ts";
+import { replyColumns, templateText } from "../../table_format/live_columns.ts";
+import { isTimeKey, keyKindOf } from "../../table_format/row_layout.ts";
+import {
+  hasSameType,
+  type Schema,
+  type TableColumn,
+  typeTextOf,
+} from "../../table_format/schema.ts";
+import { typeText, type ValueType } from "../../table_format/value_type.ts";
 import type { Check } from "../rows/allowed_checks.ts";
 import { shown } from "../rows/key_errors.ts";
 import { missingPartsOf } from "../sources/listed_parts.ts";

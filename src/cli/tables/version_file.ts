@@ -1,12 +1,12 @@
 // Opens the file of a kept version through a connection, without its erased rows.
 import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
-import { ErasedKeys } from "../../tables/erased_keys.ts";
-import { readDescription, readIndex } from "../../tables/file_reading.ts";
-import type { Version } from "../../tables/manifest.ts";
-import type { Directory } from "../../tables/page_directory.ts";
-import { PageScheme } from "../../tables/page_format.ts";
-import { SurvivingPages } from "../../tables/surviving_pages.ts";
-import { erasedKey } from "../../tables/table_keys.ts";
+import { ErasedKeys } from "../../table_format/erased_keys.ts";
+import { readDescription, readIndex } from "../../table_format/file_reading.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import type { Directory } from "../../table_format/page_directory.ts";
+import { PageScheme } from "../../table_format/page_format.ts";
+import { SurvivingPages } from "../../table_format/surviving_pages.ts";
+import { erasedKey } from "../../table_format/table_keys.ts";
 import { completed, type TableClient } from "./table_client.ts";
 
 export interface VersionFile {

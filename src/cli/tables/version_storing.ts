@@ -1,7 +1,7 @@
 // The steps that a load and an update share: they check a new version, write it, and commit it.
 import { setImmediate } from "node:timers/promises";
 import { isBug } from "../../process/thread_failure.ts";
-import type { Manifest } from "../../tables/manifest.ts";
+import type { Manifest } from "../../table_format/manifest.ts";
 import { type CheckOptions, isAllowed } from "../rows/allowed_checks.ts";
 import { RowRate } from "../rows/row_rate.ts";
 import type { ToolOutput } from "../tool_failure.ts";

@@ -1,9 +1,9 @@
 // The summary of a load or an update.
 import { counted } from "../../config/counted.ts";
 import { formatMemorySize } from "../../config/memory_size.ts";
-import { templateText } from "../../tables/live_columns.ts";
-import type { Version } from "../../tables/manifest.ts";
-import { type Schema, type TableColumn, typeTextOf } from "../../tables/schema.ts";
+import { templateText } from "../../table_format/live_columns.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import { type Schema, type TableColumn, typeTextOf } from "../../table_format/schema.ts";
 import { columnLines } from "../rows/summary_lines.ts";
 import type { NewVersion } from "./new_version.ts";
 import type { ServedVersion } from "./served_version.ts";

@@ -1,8 +1,8 @@
 // Restores the tables of the RDB file that a server imports at startup.
 import { latin1Bytes } from "../../bytes/latin1.ts";
 import { counted } from "../../config/counted.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { randomId } from "../../tables/table_keys.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { randomId } from "../../table_format/table_keys.ts";
 import type { RawReply } from "../client/connection.ts";
 import { type ClaimClient, LoadClaim } from "../tables/load_claim.ts";
 import type { Words } from "./log_reader.ts";

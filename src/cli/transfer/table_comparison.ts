@@ -1,9 +1,9 @@
 // Compares tables by digests, which are the same whether a table is in strings or in files.
 import { createHash } from "node:crypto";
 import { TABLE_PREFIX } from "../../config/table_prefix.ts";
-import type { TableColumn } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { typeText } from "../../tables/value_type.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { typeText } from "../../table_format/value_type.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { keyMatcher, openFile } from "./file_source.ts";

@@ -7,14 +7,14 @@ import { grown } from "../../bytes/grown_array.ts";
 import { latin1 } from "../../bytes/latin1.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
 import { readPayload } from "../../rdb/payload.ts";
-import { type Manifest, manifestIn, PAGES_MAX } from "../../tables/manifest.ts";
+import { type Manifest, manifestIn, PAGES_MAX } from "../../table_format/manifest.ts";
 import {
   isErasedKey,
   pagePrefix,
   parseTableKey,
   schemaKey,
   type TableKey,
-} from "../../tables/table_keys.ts";
+} from "../../table_format/table_keys.ts";
 
 /** The longest page. */
 const UNPACKED_BYTES_MAX = 2 ** 28;

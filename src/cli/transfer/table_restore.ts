@@ -2,9 +2,9 @@
 // commits all of them in one step.
 import { setImmediate } from "node:timers/promises";
 import { runPaced } from "../../runtime/pacing.ts";
-import { fileBytesOf, type FileDescription } from "../../tables/file_format.ts";
-import { fileIdOf } from "../../tables/manifest.ts";
-import { FILES_FORMAT } from "../../tables/stored_json.ts";
+import { fileBytesOf, type FileDescription } from "../../table_format/file_format.ts";
+import { fileIdOf } from "../../table_format/manifest.ts";
+import { FILES_FORMAT } from "../../table_format/stored_json.ts";
 import type { ClaimClient, LoadClaim } from "../tables/load_claim.ts";
 import type { CopiedTable, SpooledTable, TableSpool } from "./table_spool.ts";
 

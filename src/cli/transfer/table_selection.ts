@@ -2,8 +2,8 @@
 // manifest that would name missing files.
 import { latin1 } from "../../bytes/latin1.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
-import { hasFiles, manifestIn } from "../../tables/manifest.ts";
-import { isErasedKey } from "../../tables/table_keys.ts";
+import { hasFiles, manifestIn } from "../../table_format/manifest.ts";
+import { isErasedKey } from "../../table_format/table_keys.ts";
 import { CommandBatch } from "./command_batch.ts";
 import { textOf, type Words } from "./log_reader.ts";
 import type { SkippedKeys } from "./skipped_keys.ts";

@@ -1,10 +1,15 @@
 // Collects the strings of tables in a temporary file, because a copy brings them in any order, and
 // they may exceed memory.
 import { UnlinkedFile } from "../../startup/unlinked_file.ts";
-import { hasFiles, type Manifest, parseManifest, type Version } from "../../tables/manifest.ts";
-import { StringVersion } from "../../tables/string_version.ts";
-import { TableError } from "../../tables/table_error.ts";
-import type { TableKey } from "../../tables/table_keys.ts";
+import {
+  hasFiles,
+  type Manifest,
+  parseManifest,
+  type Version,
+} from "../../table_format/manifest.ts";
+import { StringVersion } from "../../table_format/string_version.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import type { TableKey } from "../../table_format/table_keys.ts";
 import type { CommandBatch } from "./command_batch.ts";
 import { partsOf } from "./table_inventory.ts";
 import { filterTableKeys, NEEDS_SYNC } from "./table_selection.ts";

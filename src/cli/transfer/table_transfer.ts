@@ -1,8 +1,8 @@
 // The tables of an import. The target gets each of them as a load, after all other keys.
 import { counted } from "../../config/counted.ts";
-import { manifestIn } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { manifestKey, randomId } from "../../tables/table_keys.ts";
+import { manifestIn } from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { manifestKey, randomId } from "../../table_format/table_keys.ts";
 import { type Endpoint, ErrorReply } from "../client/connection.ts";
 import { TableTarget } from "../rows/table_target.ts";
 import { LoadClaim } from "../tables/load_claim.ts";

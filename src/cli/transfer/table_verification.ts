@@ -1,5 +1,5 @@
 // The tables of `mayfly import --verify`, which are compared whole, because their keys differ by the server.
-import { manifestIn } from "../../tables/manifest.ts";
+import { manifestIn } from "../../table_format/manifest.ts";
 import type { Endpoint } from "../client/connection.ts";
 import { CommandBatch } from "./command_batch.ts";
 import type { LargeKey } from "./import_source.ts";

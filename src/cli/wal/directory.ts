@@ -1,5 +1,5 @@
 // Shared parts of the WAL tools: locking a data directory, exit codes and progress reports.
-import { parseFileName } from "../../tables/file_format.ts";
+import { parseFileName } from "../../table_format/file_format.ts";
 import { DirectoryDisk, lockDirectory } from "../../wal/disk/disk.ts";
 import { sequenceOfName } from "../../wal/files/segment.ts";
 

@@ -5,7 +5,7 @@
 // results without the ones before them. The tables' files are copied as they are, because a damaged
 // page fails only its own reads.
 import { counted } from "../../config/counted.ts";
-import { parseFileName } from "../../tables/file_format.ts";
+import { parseFileName } from "../../table_format/file_format.ts";
 import type { Disk } from "../../wal/disk/disk_interface.ts";
 import { DirectoryWriter } from "../../wal/files/directory_writer.ts";
 import { type FileScan, type RecordVisitor, scanFile } from "../../wal/files/file_scan.ts";

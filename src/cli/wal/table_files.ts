@@ -2,15 +2,15 @@
 import { counted } from "../../config/counted.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
 import { runNow, type WaitingWork } from "../../runtime/pacing.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
 import {
   type ByteSource,
   PageScan,
   readDescription,
   readIndex,
-} from "../../tables/file_reading.ts";
-import { hasFiles, manifestIn } from "../../tables/manifest.ts";
-import { unreadableFile } from "../../tables/table_error.ts";
+} from "../../table_format/file_reading.ts";
+import { hasFiles, manifestIn } from "../../table_format/manifest.ts";
+import { unreadableFile } from "../../table_format/table_error.ts";
 import type { Disk } from "../../wal/disk/disk_interface.ts";
 import { isProgramError } from "../../wal/disk/disk_errors.ts";
 import { FLUSH, PUT, REMOVE, VALUE_STRING } from "../../wal/effect_kinds.ts";

@@ -16,7 +16,7 @@ import { runNow, runSlice, type WaitingWork } from "../../runtime/pacing.ts";
 import { decodeDefinition } from "../../search/definition.ts";
 import { commandsOf } from "../../search/definition_commands.ts";
 import { type KeyRange, record, type Shard, type Store, stripeOfHash } from "../../store/store.ts";
-import { isErasedKey } from "../../tables/table_keys.ts";
+import { isErasedKey } from "../../table_format/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
 import type { KeySpool, ServerState } from "./key_spool.ts";

@@ -7,7 +7,7 @@ import { runPaced, type WaitingWork } from "../../runtime/pacing.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import type { Session } from "../../session.ts";
 import { manifestsAdded } from "../../store/store.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { CommandContext } from "../context/context.ts";
 import { SLICE_MS } from "../context/turns.ts";
 import { askManager } from "../tables/manager_requests.ts";

@@ -5,9 +5,9 @@ import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { counted } from "../../config/counted.ts";
 import type { RdbFileWriter } from "../../rdb/file_writer.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { ErasedKeys } from "../../tables/erased_keys.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import { readDescription, readIndex } from "../../tables/file_reading.ts";
+import { ErasedKeys } from "../../table_format/erased_keys.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import { readDescription, readIndex } from "../../table_format/file_reading.ts";
 import {
   hasFiles,
   identityOf,
@@ -15,12 +15,12 @@ import {
   manifestBytes,
   manifestIn,
   type Version,
-} from "../../tables/manifest.ts";
-import { encodeDirectory } from "../../tables/page_directory.ts";
-import type { StringSchema } from "../../tables/schema.ts";
-import { STRINGS_FORMAT } from "../../tables/stored_json.ts";
-import { SurvivingPages } from "../../tables/surviving_pages.ts";
-import { TableError } from "../../tables/table_error.ts";
+} from "../../table_format/manifest.ts";
+import { encodeDirectory } from "../../table_format/page_directory.ts";
+import type { StringSchema } from "../../table_format/schema.ts";
+import { STRINGS_FORMAT } from "../../table_format/stored_json.ts";
+import { SurvivingPages } from "../../table_format/surviving_pages.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import {
   erasedKey,
   isErasedKey,
@@ -28,7 +28,7 @@ import {
   pagePrefix,
   parseTableKey,
   schemaKey,
-} from "../../tables/table_keys.ts";
+} from "../../table_format/table_keys.ts";
 import type { Services } from "../services.ts";
 import { reportDamage } from "../tables/damage_reports.ts";
 import { askManager } from "../tables/manager_requests.ts";

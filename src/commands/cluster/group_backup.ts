@@ -1,8 +1,8 @@
 // CLUSTER BACKUP, through which `mayfly cluster backup` reads a primary's keys and its tables' files.
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import { manifestsAdded } from "../../store/store.ts";
-import { parseFileName } from "../../tables/file_format.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { parseFileName } from "../../table_format/file_format.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";
 import type { Services } from "../services.ts";

@@ -4,9 +4,9 @@
 // than the values' own, because the parts of a null struct or a null fixed list take room too. The second
 // pass writes each value at its index, and never visits such parts.
 import { copyExactly, copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { damagedList, ListValue, MapValue } from "../../tables/list_value.ts";
-import { isScalar, type ValueType, VARIABLE, widthOf } from "../../tables/value_type.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { damagedList, ListValue, MapValue } from "../../table_format/list_value.ts";
+import { isScalar, type ValueType, VARIABLE, widthOf } from "../../table_format/value_type.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { childrenOf } from "./arrow_messages.ts";
 
 /** The padding of an array's three buffers, and the offset after its last value. */

@@ -1,8 +1,8 @@
 // Turns gathered rows into a record batch of Arrow, column by column.
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
-import { isScalar, VARIABLE, widthOf } from "../../tables/value_type.ts";
-import { copyStrided, WordBuffer } from "../../tables/word_buffer.ts";
+import { hasNullMark, NULL_DOUBLE, NULL_SINGLE } from "../../table_format/row_layout.ts";
+import { isScalar, VARIABLE, widthOf } from "../../table_format/value_type.ts";
+import { copyStrided, WordBuffer } from "../../table_format/word_buffer.ts";
 import { ArrowArray, type BatchBody, offsetWordsOf } from "./arrow_array.ts";
 import { type BatchTemplate, PAIR_WORDS } from "./arrow_messages.ts";
 import type { GatheredRows } from "./gathered_rows.ts";

@@ -1,6 +1,6 @@
 // The messages of an Arrow IPC stream, as Arrow's Message.fbs and Schema.fbs define them.
 import { Builder, ByteBuffer } from "flatbuffers";
-import type { TableColumn } from "../../tables/schema.ts";
+import type { TableColumn } from "../../table_format/schema.ts";
 import {
   DIGITS_PER_UNIT,
   isDecimal,
@@ -10,7 +10,7 @@ import {
   type ValueType,
   VARIABLE,
   widthOf,
-} from "../../tables/value_type.ts";
+} from "../../table_format/value_type.ts";
 
 const METADATA_V5 = 4;
 const SCHEMA_HEADER = 1;

@@ -1,8 +1,8 @@
 // TABLE._FILES CONVERT, with which the migration replaces a manifest of strings. Unlike SET, it works at
 // `maxmemory`, which the strings may have filled.
 import { isPrefix } from "../../bytes/piecewise_bytes.ts";
-import { parseManifest, STAMP_BYTES } from "../../tables/manifest.ts";
-import { manifestKey } from "../../tables/table_keys.ts";
+import { parseManifest, STAMP_BYTES } from "../../table_format/manifest.ts";
+import { manifestKey } from "../../table_format/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { type Change, removeErasedIds, writeManifest } from "./table_changes.ts";
 import { nameAt, TableStore } from "./table_store.ts";

@@ -1,6 +1,6 @@
 // Which words of a stored row become a gathered row.
-import { NONE } from "../../tables/row_layout.ts";
-import type { WordBuffer } from "../../tables/word_buffer.ts";
+import { NONE } from "../../table_format/row_layout.ts";
+import type { WordBuffer } from "../../table_format/word_buffer.ts";
 
 export class CopyPlan {
   /** The cells of the first and the last selected value of the tail, in words. */

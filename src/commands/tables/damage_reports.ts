@@ -1,6 +1,6 @@
 // Reports the damage that a read has found to the tables' manager.
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { Services } from "../services.ts";
 import { askManagerOnce } from "./manager_requests.ts";
 

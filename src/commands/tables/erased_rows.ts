@@ -1,7 +1,7 @@
 // The rows that are erased, but still in their versions' files.
-import { ErasedKeys, NOT_ERASED } from "../../tables/erased_keys.ts";
-import type { Version } from "../../tables/manifest.ts";
-import { erasedKey } from "../../tables/table_keys.ts";
+import { ErasedKeys, NOT_ERASED } from "../../table_format/erased_keys.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import { erasedKey } from "../../table_format/table_keys.ts";
 import { FOUND } from "../context/matrix_reply.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { KeyWords } from "./key_words.ts";

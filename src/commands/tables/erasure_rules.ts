@@ -1,8 +1,13 @@
 // When TABLE.ERASE may run, and which versions it reaches.
 import { toWallMs } from "../../clock.ts";
-import { isLoading, type Manifest, servedVersion, type Version } from "../../tables/manifest.ts";
-import type { Schema } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
+import {
+  isLoading,
+  type Manifest,
+  servedVersion,
+  type Version,
+} from "../../table_format/manifest.ts";
+import type { Schema } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { TableStore } from "./table_store.ts";
 
 /** The argument with the first ID. */

@@ -1,9 +1,9 @@
 // The first step of TABLE.ERASE: it finds the rows of the IDs in each version.
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import type { ErasedRow } from "../../tables/erasure_log.ts";
-import type { Manifest, Version } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import type { ValueType } from "../../tables/value_type.ts";
+import type { ErasedRow } from "../../table_format/erasure_log.ts";
+import type { Manifest, Version } from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import type { ValueType } from "../../table_format/value_type.ts";
 import { FOUND } from "../context/matrix_reply.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import type { Services } from "../services.ts";

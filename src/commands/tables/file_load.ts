@@ -3,7 +3,7 @@ import { FlatBytes } from "../../bytes/piecewise_bytes.ts";
 import { counted } from "../../config/counted.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { CONSISTENCY_ALL } from "../../session.ts";
-import { FILE_BYTES_MAX, fileNameOf } from "../../tables/file_format.ts";
+import { FILE_BYTES_MAX, fileNameOf } from "../../table_format/file_format.ts";
 import {
   fileIdOf,
   hasFiles,
@@ -14,9 +14,9 @@ import {
   totalBytesOf,
   type Version,
   VERSIONS_MAX,
-} from "../../tables/manifest.ts";
-import { LOST_FILE, TableError } from "../../tables/table_error.ts";
-import { droppable, expendable, without } from "../../tables/version_states.ts";
+} from "../../table_format/manifest.ts";
+import { LOST_FILE, TableError } from "../../table_format/table_error.ts";
+import { droppable, expendable, without } from "../../table_format/version_states.ts";
 import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import { writeValue } from "../context/reply_value.ts";

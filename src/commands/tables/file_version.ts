@@ -8,14 +8,14 @@ import {
   indexBytesOf,
   isSealed,
   parseFileName,
-} from "../../tables/file_format.ts";
-import { readDescription, readIndex } from "../../tables/file_reading.ts";
-import type { Version } from "../../tables/manifest.ts";
-import { PageDirectory } from "../../tables/page_directory.ts";
-import { PageScheme, type RowShape, seedOf } from "../../tables/page_format.ts";
-import type { RowLayout } from "../../tables/row_layout.ts";
-import type { Schema } from "../../tables/schema.ts";
-import { DamagedPage, unreadableFile } from "../../tables/table_error.ts";
+} from "../../table_format/file_format.ts";
+import { readDescription, readIndex } from "../../table_format/file_reading.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import { PageDirectory } from "../../table_format/page_directory.ts";
+import { PageScheme, type RowShape, seedOf } from "../../table_format/page_format.ts";
+import type { RowLayout } from "../../table_format/row_layout.ts";
+import type { Schema } from "../../table_format/schema.ts";
+import { DamagedPage, unreadableFile } from "../../table_format/table_error.ts";
 import type { Services } from "../services.ts";
 import type { CopyPlan } from "./copy_plan.ts";
 import { reportDamage } from "./damage_reports.ts";

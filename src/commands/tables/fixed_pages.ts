@@ -6,9 +6,9 @@ import {
   FIRST_END,
   type PageScheme,
   type RowShape,
-} from "../../tables/page_format.ts";
-import { NONE } from "../../tables/row_layout.ts";
-import type { WordViews } from "../../tables/word_buffer.ts";
+} from "../../table_format/page_format.ts";
+import { NONE } from "../../table_format/row_layout.ts";
+import type { WordViews } from "../../table_format/word_buffer.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import { type KeyWords, STEP_BYTES, STEP_ROWS_MAX } from "./key_words.ts";
 

@@ -2,18 +2,18 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { parseInteger } from "../../bytes/number_format.ts";
 import { copyShort, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
-import { extendHash, hashOf } from "../../tables/page_format.ts";
+import { extendHash, hashOf } from "../../table_format/page_format.ts";
 import {
   INTEGER_KEY_BYTES,
   isTimeKey,
   type KeyKind,
   NO_TEXT,
   writeHexKey,
-} from "../../tables/row_layout.ts";
-import { ROW_BYTES_MAX } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { parseTime, timeText } from "../../tables/value_text.ts";
-import { typeText, type ValueType } from "../../tables/value_type.ts";
+} from "../../table_format/row_layout.ts";
+import { ROW_BYTES_MAX } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { parseTime, timeText } from "../../table_format/value_text.ts";
+import { typeText, type ValueType } from "../../table_format/value_type.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";
 import { type KeyWords, STEP_BYTES, STEP_ROWS_MAX } from "./key_words.ts";
 import type { ReadableVersion } from "./row_reading.ts";

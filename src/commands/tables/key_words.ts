@@ -1,6 +1,6 @@
 // The keys of one step of a read, as rows store them.
-import { INTEGER_KEY_BYTES } from "../../tables/row_layout.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+import { INTEGER_KEY_BYTES } from "../../table_format/row_layout.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 
 /** The rows of one step. Its bytes fit the processor's cache, and take under 1 ms. */
 export const STEP_ROWS_MAX = 4096;

@@ -6,9 +6,15 @@ import { parseBigInteger, parseInteger } from "../../bytes/number_format.ts";
 import { copyOut } from "../../bytes/shared_copy.ts";
 import { copyExactly, SHORT_COPY_BYTES_MAX } from "../../bytes/short_copy.ts";
 import { NUMBER_TEXT_BYTES_MAX } from "../../limits.ts";
-import { COUNT_BYTES } from "../../tables/list_value.ts";
-import { NAN_DOUBLE, NAN_SINGLE, NONE, NULL_DOUBLE, NULL_SINGLE } from "../../tables/row_layout.ts";
-import type { WordViews } from "../../tables/word_buffer.ts";
+import { COUNT_BYTES } from "../../table_format/list_value.ts";
+import {
+  NAN_DOUBLE,
+  NAN_SINGLE,
+  NONE,
+  NULL_DOUBLE,
+  NULL_SINGLE,
+} from "../../table_format/row_layout.ts";
+import type { WordViews } from "../../table_format/word_buffer.ts";
 import { overflowsSingle } from "../rows/field_numbers.ts";
 import type { GatheredRows } from "./gathered_rows.ts";
 import type { LiveCell } from "./selection.ts";

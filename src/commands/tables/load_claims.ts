@@ -1,9 +1,15 @@
 // The arguments that all steps of TABLE.LOAD share, and the claim with which a load holds its table.
 import { toWallMs } from "../../clock.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
-import { type Claim, CLAIM_MS, hasFiles, isLoading, type Manifest } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { VERSION_ID } from "../../tables/table_keys.ts";
+import {
+  type Claim,
+  CLAIM_MS,
+  hasFiles,
+  isLoading,
+  type Manifest,
+} from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { VERSION_ID } from "../../table_format/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { writeManifest } from "./table_changes.ts";
 import { nameAt, TableStore } from "./table_store.ts";

@@ -1,6 +1,6 @@
 // What any worker may ask of the first one, which manages the files of tables.
 import type { SlotRange } from "../../bytes/slots.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { Services } from "../services.ts";
 
 /** Syncing or reading in a large file takes minutes on a slow disk. */

@@ -4,9 +4,9 @@
 // It is built in a writer of its own, because the client's writer serves others between time slices.
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import { isVariable } from "../../tables/row_layout.ts";
-import { STATUS_COLUMN } from "../../tables/schema.ts";
-import { isScalar, widthOf } from "../../tables/value_type.ts";
+import { isVariable } from "../../table_format/row_layout.ts";
+import { STATUS_COLUMN } from "../../table_format/schema.ts";
+import { isScalar, widthOf } from "../../table_format/value_type.ts";
 import { MISSING } from "../context/matrix_reply.ts";
 import { UNCOUNTED_REPLY_BYTES_MAX } from "../context/reply_memory.ts";
 import { ReservedReply } from "../context/reserved_reply.ts";

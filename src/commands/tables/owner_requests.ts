@@ -2,7 +2,7 @@
 // safe to repeat.
 import { pooledBytes } from "../../bytes/pooled_arrays.ts";
 import type { ReplyCursor } from "../../bytes/reply_cursor.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { defaultLevel } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { RowPart } from "../rows/row_output.ts";

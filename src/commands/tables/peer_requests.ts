@@ -3,7 +3,7 @@
 //   request   TABLE-MANAGER | a `ManagerRequest` as JSON
 //   reply     a `ManagerAnswer` as JSON
 import { latin1 } from "../../bytes/latin1.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { Services } from "../services.ts";
 import { askManager, type ManagerAnswer, type PeerCalls } from "./manager_requests.ts";
 

@@ -3,8 +3,8 @@
 import { slotOf } from "../../bytes/slots.ts";
 import { NODE_PRIMARY } from "../../process/shared_cluster_state.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { hasFiles, type Manifest, requireManifest } from "../../tables/manifest.ts";
-import { TableError, UnreadableFile } from "../../tables/table_error.ts";
+import { hasFiles, type Manifest, requireManifest } from "../../table_format/manifest.ts";
+import { TableError, UnreadableFile } from "../../table_format/table_error.ts";
 import { movedAwayError } from "../cluster/slot_owner.ts";
 import type { CommandContext, Finish } from "../context/context.ts";
 import type { ArgumentCopy } from "../rows/argument_copy.ts";

@@ -1,9 +1,9 @@
 // Writes a table's values for people, and for clients without Arrow.
 import { shortSingle } from "../../bytes/float_text.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { ListValue, MapValue } from "../../tables/list_value.ts";
-import { integerAt, numberReader } from "../../tables/number_values.ts";
-import { decimalText, timeText } from "../../tables/value_text.ts";
+import { ListValue, MapValue } from "../../table_format/list_value.ts";
+import { integerAt, numberReader } from "../../table_format/number_values.ts";
+import { decimalText, timeText } from "../../table_format/value_text.ts";
 import {
   isDecimal,
   isInteger,
@@ -12,8 +12,8 @@ import {
   partsOf,
   type ValueType,
   widthOf,
-} from "../../tables/value_type.ts";
-import type { WordViews } from "../../tables/word_buffer.ts";
+} from "../../table_format/value_type.ts";
+import type { WordViews } from "../../table_format/word_buffer.ts";
 
 const INT64_MAX: bigint = 2n ** 63n - 1n;
 /** The most that a null takes in a reply. */

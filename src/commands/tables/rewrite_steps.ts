@@ -1,8 +1,8 @@
 // TABLE._FILES, with which the server's own rewrites change a table under its lock.
-import { trimmedLog } from "../../tables/erasure_log.ts";
-import type { Version } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { erasedKey } from "../../tables/table_keys.ts";
+import { trimmedLog } from "../../table_format/erasure_log.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { erasedKey } from "../../table_format/table_keys.ts";
 import { TYPE_STRING } from "../../store/store.ts";
 import type { CommandContext } from "../context/context.ts";
 import { restoreString } from "../strings/string_kind.ts";

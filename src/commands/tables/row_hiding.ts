@@ -2,10 +2,10 @@
 // were found to the erasure log, and counts them in the manifest.
 import { latin1 } from "../../bytes/latin1.ts";
 import { fillPieces, joinBytes } from "../../bytes/piecewise_bytes.ts";
-import { NOT_ERASED } from "../../tables/erased_keys.ts";
-import { blockBytes, ERASURE_LOG_BYTES_MAX, newLogStamp } from "../../tables/erasure_log.ts";
-import { hasSameVersions, type Version } from "../../tables/manifest.ts";
-import { erasedKey } from "../../tables/table_keys.ts";
+import { NOT_ERASED } from "../../table_format/erased_keys.ts";
+import { blockBytes, ERASURE_LOG_BYTES_MAX, newLogStamp } from "../../table_format/erasure_log.ts";
+import { hasSameVersions, type Version } from "../../table_format/manifest.ts";
+import { erasedKey } from "../../table_format/table_keys.ts";
 import type { CommandContext } from "../context/context.ts";
 import { erasedCountOf, erasedKeysOf, erasureLogBytes, isRewritePending } from "./erased_rows.ts";
 import { erasableManifest } from "./erasure_rules.ts";

@@ -1,10 +1,10 @@
 // What a worker derives from a schema in order to read rows. Versions with the same columns share it,
 // so that thousands of such tables take little memory, and stay in the processor's cache.
 import { BoundedMap } from "../../bytes/bounded_map.ts";
-import type { PageDirectory } from "../../tables/page_directory.ts";
-import type { RowShape } from "../../tables/page_format.ts";
-import { RowLayout } from "../../tables/row_layout.ts";
-import type { Schema, TableColumn } from "../../tables/schema.ts";
+import type { PageDirectory } from "../../table_format/page_directory.ts";
+import type { RowShape } from "../../table_format/page_format.ts";
+import { RowLayout } from "../../table_format/row_layout.ts";
+import type { Schema, TableColumn } from "../../table_format/schema.ts";
 import type { Selection } from "./selection.ts";
 
 const SCHEMAS_MAX = 256;

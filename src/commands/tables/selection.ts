@@ -7,8 +7,8 @@ import { dataViewOf } from "../../bytes/pooled_arrays.ts";
 import { joinBytes } from "../../bytes/piecewise_bytes.ts";
 import { WORD_PADDING_BYTES } from "../../limits.ts";
 import type { Names } from "../../store/store.ts";
-import { replyColumns } from "../../tables/live_columns.ts";
-import { LiveKey } from "../../tables/live_key.ts";
+import { replyColumns } from "../../table_format/live_columns.ts";
+import { LiveKey } from "../../table_format/live_key.ts";
 import {
   type Cell,
   hasNullMark,
@@ -18,16 +18,16 @@ import {
   NAN_SINGLE,
   NONE,
   type RowLayout,
-} from "../../tables/row_layout.ts";
+} from "../../table_format/row_layout.ts";
 import {
   NESTED_FIELDS_MAX,
   nestedFieldCount,
   type Schema,
   type TableColumn,
-} from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
-import type { TypeName } from "../../tables/value_type.ts";
-import { WordBuffer } from "../../tables/word_buffer.ts";
+} from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import type { TypeName } from "../../table_format/value_type.ts";
+import { WordBuffer } from "../../table_format/word_buffer.ts";
 import { CopyPlan } from "./copy_plan.ts";
 
 const LINE_WORDS = 16;

@@ -2,8 +2,8 @@
 import { latin1 } from "../../bytes/latin1.ts";
 import { SYNTAX } from "../../protocol/error_replies.ts";
 import type { ReplyWriter } from "../../protocol/reply_writer.ts";
-import { COLUMNS_MAX, KEY_COLUMNS_MAX } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { COLUMNS_MAX, KEY_COLUMNS_MAX } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { ReplyOwner } from "../context/reserved_reply.ts";
 import { ArgumentCopy } from "../rows/argument_copy.ts";

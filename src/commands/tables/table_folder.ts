@@ -1,6 +1,6 @@
 // What the commands of one worker see of the files of tables. Each method may throw a `TableError`.
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import type { ByteSource } from "../../tables/file_reading.ts";
+import type { ByteSource } from "../../table_format/file_reading.ts";
 
 /** A finished file. It stays readable until it is disposed, even if it is deleted meanwhile. */
 export interface OpenTableFile extends ByteSource, Disposable {

@@ -1,6 +1,6 @@
 // The handlers of the TABLE commands, and what they have in common.
 import { CONSISTENCY_QUORUM } from "../../session.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { choiceOf } from "../cluster/consistency_choice.ts";
 import type { CommandContext } from "../context/context.ts";
 import { CONVERT_TO_FILES } from "./conversion_step.ts";

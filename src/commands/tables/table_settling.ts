@@ -1,9 +1,9 @@
 // Lets a command wait for a table that is being converted from strings, or whose files are being downloaded.
 import { sleep } from "../../runtime/sleep.ts";
 import type { Session } from "../../session.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import { hasFiles, type Manifest } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import { hasFiles, type Manifest } from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { CommandContext } from "../context/context.ts";
 import type { Services } from "../services.ts";
 import { askManagerOnce } from "./manager_requests.ts";

@@ -1,10 +1,10 @@
 // TABLE.SWITCH and TABLE.DROP.
 import { NOT_AN_INTEGER, SYNTAX } from "../../protocol/error_replies.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { hasFiles, versionOf } from "../../tables/manifest.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { manifestKey } from "../../tables/table_keys.ts";
-import { switchedTo, trimmed, without } from "../../tables/version_states.ts";
+import { hasFiles, versionOf } from "../../table_format/manifest.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { manifestKey } from "../../table_format/table_keys.ts";
+import { switchedTo, trimmed, without } from "../../table_format/version_states.ts";
 import type { CommandContext } from "../context/context.ts";
 import { askManager } from "./manager_requests.ts";
 import {

@@ -1,9 +1,9 @@
 // The check of a version's file that a commit, a switch and TABLE.INFO make. It reads only the footer.
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import { type Footer, readDescription } from "../../tables/file_reading.ts";
-import type { Version } from "../../tables/manifest.ts";
-import { unreadableFile } from "../../tables/table_error.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import { type Footer, readDescription } from "../../table_format/file_reading.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import { unreadableFile } from "../../table_format/table_error.ts";
 import type { TableFolder } from "./table_folder.ts";
 
 /** Throws unless the file exists, and is the one that the manifest describes. */

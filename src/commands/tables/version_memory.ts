@@ -1,7 +1,7 @@
 // What the commands of one worker see of the versions in shared memory, and how they read other pages.
 import type { WaitingWork } from "../../runtime/pacing.ts";
-import type { FileIndex } from "../../tables/file_format.ts";
-import type { WordViews } from "../../tables/word_buffer.ts";
+import type { FileIndex } from "../../table_format/file_format.ts";
+import type { WordViews } from "../../table_format/word_buffer.ts";
 
 /** A segment has the pages that start in this much of the file, so that offsets stay small integers. */
 export const SEGMENT_BITS = 29;

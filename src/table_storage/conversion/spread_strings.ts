@@ -8,9 +8,9 @@ import type { ScratchFile, Services } from "../../commands/services.ts";
 import { argumentsOf, askOwners, nextString } from "../../commands/tables/owner_requests.ts";
 import { isLeading } from "../../process/shared_cluster_state.ts";
 import { CONSISTENCY_STRONG, type Session } from "../../session.ts";
-import type { Version } from "../../tables/manifest.ts";
-import type { PageStrings } from "../../tables/string_version.ts";
-import { TableError } from "../../tables/table_error.ts";
+import type { Version } from "../../table_format/manifest.ts";
+import type { PageStrings } from "../../table_format/string_version.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { InternalClient } from "../../server/loader_client.ts";
 import type { TableHost } from "../table_host.ts";
 

@@ -3,10 +3,15 @@ import { latin1 } from "../../bytes/latin1.ts";
 import { isTableKey } from "../../config/table_prefix.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { record, type Shard } from "../../store/store.ts";
-import { hasFiles, manifestIn } from "../../tables/manifest.ts";
-import { parseSchema } from "../../tables/schema.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { manifestKey, pagePrefix, parseTableKey, type TableKey } from "../../tables/table_keys.ts";
+import { hasFiles, manifestIn } from "../../table_format/manifest.ts";
+import { parseSchema } from "../../table_format/schema.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import {
+  manifestKey,
+  pagePrefix,
+  parseTableKey,
+  type TableKey,
+} from "../../table_format/table_keys.ts";
 import { SpreadStrings } from "./spread_strings.ts";
 import { askInternally } from "../../server/internal_command.ts";
 import type { TableHost } from "../table_host.ts";

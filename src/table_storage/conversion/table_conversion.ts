@@ -3,7 +3,7 @@ import { tableLogLine } from "../../commands/tables/table_log.ts";
 import { TableStore } from "../../commands/tables/table_store.ts";
 import { counted } from "../../config/counted.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { fileBytesOf, type FileDescription, fileNameOf } from "../../tables/file_format.ts";
+import { fileBytesOf, type FileDescription, fileNameOf } from "../../table_format/file_format.ts";
 import {
   hasFiles,
   type Manifest,
@@ -12,12 +12,12 @@ import {
   parseManifest,
   STAMP_BYTES,
   type Version,
-} from "../../tables/manifest.ts";
-import { SCHEMA_BYTES_MAX } from "../../tables/schema.ts";
-import { FILES_FORMAT } from "../../tables/stored_json.ts";
-import { type PageStrings, StringVersion } from "../../tables/string_version.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { manifestKey, pagePrefix, randomId, schemaKey } from "../../tables/table_keys.ts";
+} from "../../table_format/manifest.ts";
+import { SCHEMA_BYTES_MAX } from "../../table_format/schema.ts";
+import { FILES_FORMAT } from "../../table_format/stored_json.ts";
+import { type PageStrings, StringVersion } from "../../table_format/string_version.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { manifestKey, pagePrefix, randomId, schemaKey } from "../../table_format/table_keys.ts";
 import { runInBackground } from "../background_work.ts";
 import { SpreadStrings } from "./spread_strings.ts";
 import { askInternally } from "../../server/internal_command.ts";

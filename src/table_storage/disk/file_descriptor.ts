@@ -4,7 +4,7 @@ import type { OpenTableFile } from "../../commands/tables/table_folder.ts";
 import { readIfCached } from "../../runtime/io/cached_reads.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import { unreadableFile } from "../../tables/table_error.ts";
+import { unreadableFile } from "../../table_format/table_error.ts";
 import { isInMemory } from "../../wal/disk/disk_space.ts";
 
 /** Copying this much from the kernel's cache takes less time than handing it to the pool. */

@@ -2,12 +2,12 @@
 import { followLog } from "../../commands/tables/erased_rows.ts";
 import { TableStore } from "../../commands/tables/table_store.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
-import { ErasedKeys } from "../../tables/erased_keys.ts";
-import { FileBuilder, type FileChunk } from "../../tables/file_builder.ts";
-import { fileBytesOf, fileNameOf } from "../../tables/file_format.ts";
-import { readDescription, readIndex } from "../../tables/file_reading.ts";
-import { SurvivingPages } from "../../tables/surviving_pages.ts";
-import { DamagedPage } from "../../tables/table_error.ts";
+import { ErasedKeys } from "../../table_format/erased_keys.ts";
+import { FileBuilder, type FileChunk } from "../../table_format/file_builder.ts";
+import { fileBytesOf, fileNameOf } from "../../table_format/file_format.ts";
+import { readDescription, readIndex } from "../../table_format/file_reading.ts";
+import { SurvivingPages } from "../../table_format/surviving_pages.ts";
+import { DamagedPage } from "../../table_format/table_error.ts";
 import type { RewriteOrder, RewrittenFile } from "../life/ports.ts";
 import type { TableHost } from "../table_host.ts";
 

@@ -6,8 +6,8 @@ import {
   PageScan,
   readDescription,
   readIndex,
-} from "../../tables/file_reading.ts";
-import { TableError } from "../../tables/table_error.ts";
+} from "../../table_format/file_reading.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { PageCheck } from "../life/ports.ts";
 import type { TableHost } from "../table_host.ts";
 import { UncachedFile } from "./uncached_file.ts";

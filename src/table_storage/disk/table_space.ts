@@ -2,7 +2,7 @@
 import { formatMemorySize } from "../../config/memory_size.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { TABLES_MEMORY_SHARE } from "../../limits.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { diskSpaceOf, isInMemory } from "../../wal/disk/disk_space.ts";
 import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";
 import { limitBytesOf, unevictableBytes } from "../memory/table_memory.ts";

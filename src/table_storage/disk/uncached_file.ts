@@ -3,7 +3,7 @@ import fs from "node:fs";
 import type { OpenTableFile } from "../../commands/tables/table_folder.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import type { ByteSource } from "../../tables/file_reading.ts";
+import type { ByteSource } from "../../table_format/file_reading.ts";
 
 /** Direct reads are aligned to this, in the file and in memory. */
 const BLOCK_BYTES = 4096;

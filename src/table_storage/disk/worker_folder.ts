@@ -6,7 +6,7 @@ import { readdirSync } from "node:fs";
 import type { OpenTableFile, TableFolder } from "../../commands/tables/table_folder.ts";
 import type { Bus } from "../../process/bus.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
-import { NO_SUCH_FILE, TableError, unreadableFile } from "../../tables/table_error.ts";
+import { NO_SUCH_FILE, TableError, unreadableFile } from "../../table_format/table_error.ts";
 import type { BoundedStore } from "../../wal/disk/data_bounds.ts";
 import { diskSpaceOf } from "../../wal/disk/disk_space.ts";
 import { bytesForOtherFiles } from "../../wal/disk/space_policy.ts";

@@ -9,8 +9,8 @@ import type { EventLoop } from "../../runtime/io/event_loop.ts";
 import { CacheRecord, RangeReads } from "../../runtime/io/range_reads.ts";
 import { resultOf, type WaitingWork } from "../../runtime/pacing.ts";
 import type { WorkerMetrics } from "../../telemetry/metrics.ts";
-import { parseFileName } from "../../tables/file_format.ts";
-import { SLACK_BYTES, WordBuffer, type WordViews } from "../../tables/word_buffer.ts";
+import { parseFileName } from "../../table_format/file_format.ts";
+import { SLACK_BYTES, WordBuffer, type WordViews } from "../../table_format/word_buffer.ts";
 
 /** The pages that all calls together may be reading. A larger read runs alone. */
 const READING_BYTES_MAX = 4 * 2 ** 20;

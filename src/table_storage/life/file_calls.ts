@@ -4,7 +4,7 @@ import type {
   ListedTable,
   UnnamedFile,
 } from "../../commands/tables/manager_requests.ts";
-import { totalBytesOf } from "../../tables/manifest.ts";
+import { totalBytesOf } from "../../table_format/manifest.ts";
 import { createForLoad, discard, finishForLoad, isLoadLost, spaceOnDisk } from "./load_files.ts";
 import { noteDamage } from "./local_copies.ts";
 import { offerSlots, publish, takeOffer } from "./offers.ts";

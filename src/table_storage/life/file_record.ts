@@ -1,6 +1,6 @@
 // All that a server knows of one file of a table.
 import { tableLogLine } from "../../commands/tables/table_log.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
 import { type ActionKind, Attempt } from "./attempt.ts";
 import type { Use } from "./ports.ts";
 

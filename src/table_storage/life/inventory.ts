@@ -1,8 +1,8 @@
 // The records of all files of tables, with their pins, and the versions that name them.
 import { isRewritePending } from "../../commands/tables/erased_rows.ts";
 import type { FileOrder } from "../../commands/tables/manager_requests.ts";
-import { fileNameOf, parseFileName } from "../../tables/file_format.ts";
-import { hasFiles, isFileOf } from "../../tables/manifest.ts";
+import { fileNameOf, parseFileName } from "../../table_format/file_format.ts";
+import { hasFiles, isFileOf } from "../../table_format/manifest.ts";
 import { CHECK_PERIOD_MS } from "./attempt.ts";
 import { type CopyState, FileRecord, type Pin } from "./file_record.ts";
 import type { Scan } from "./plan_facts.ts";

@@ -1,9 +1,9 @@
 // The files of a load, and whether the disks of all live nodes and JetStream have the space for them.
 // Each check resolves to the space that `bytes` leave, which is negative by at most `droppableBytes`.
 import type { FileOrder } from "../../commands/tables/manager_requests.ts";
-import { parseFileName } from "../../tables/file_format.ts";
-import { totalBytesOf } from "../../tables/manifest.ts";
-import { LOST_FILE, TableError } from "../../tables/table_error.ts";
+import { parseFileName } from "../../table_format/file_format.ts";
+import { totalBytesOf } from "../../table_format/manifest.ts";
+import { LOST_FILE, TableError } from "../../table_format/table_error.ts";
 import { createCopies, deleteCopy, finishCopy } from "./local_copies.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { listStored, shortageText } from "./transfers.ts";

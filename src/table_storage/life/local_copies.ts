@@ -1,7 +1,7 @@
 // Creates, finishes, checks and deletes this server's copies of files, and keeps their records true.
 import type { FileOrder } from "../../commands/tables/manager_requests.ts";
 import { counted } from "../../config/counted.ts";
-import { TableError, UnreadableFile } from "../../tables/table_error.ts";
+import { TableError, UnreadableFile } from "../../table_format/table_error.ts";
 import { BACKGROUND_BYTES_PER_MS } from "./attempt.ts";
 import type { CopyState, FileRecord, Pin } from "./file_record.ts";
 import type { Scheduler } from "./scheduler.ts";

@@ -5,7 +5,7 @@
 // file when it sees the manifest. A standalone server offers its files only to itself.
 import { slotMask, type SlotRange } from "../../bytes/slots.ts";
 import type { OfferState, VersionFile } from "../../commands/tables/manager_requests.ts";
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { Group, Node } from "./ports.ts";
 import type { Scheduler } from "./scheduler.ts";

@@ -14,7 +14,7 @@
 //    the WAL's sync. In a cluster, JetStream keeps it that long instead.
 //
 // Its copy in JetStream stays for the same reasons, and until the primary has deleted its own.
-import { ERASURE_LOG_BYTES_MAX } from "../../tables/erasure_log.ts";
+import { ERASURE_LOG_BYTES_MAX } from "../../table_format/erasure_log.ts";
 import type { ActionKind } from "./attempt.ts";
 import type { FileRecord, Pin } from "./file_record.ts";
 import type { Action, Facts, FileAction, Scan } from "./plan_facts.ts";

@@ -3,7 +3,7 @@
 import type { FileOrder, PeerCalls } from "../../commands/tables/manager_requests.ts";
 import type { Peer } from "../../commands/tables/peer_requests.ts";
 import type { StoredTables } from "../../process/cluster_requests.ts";
-import type { Manifest, Version } from "../../tables/manifest.ts";
+import type { Manifest, Version } from "../../table_format/manifest.ts";
 
 export interface Ports {
   readonly clock: { nowMs(): number; sleep(ms: number): Promise<void> };

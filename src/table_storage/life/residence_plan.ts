@@ -6,7 +6,7 @@
 // replaces a resident one takes over its memory, and comes in beside it only if nothing is evicted for that.
 // A replica evicts nothing, so it takes a file only into the memory that its keys leave.
 import { TABLES_MEMORY_SHARE } from "../../limits.ts";
-import { totalBytesOf } from "../../tables/manifest.ts";
+import { totalBytesOf } from "../../table_format/manifest.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { Action, Facts } from "./plan_facts.ts";
 

@@ -3,9 +3,9 @@
 // The copy has a new ID, and only one write of the manifest makes it the version's. Until then, a crash or
 // a failure leaves a file that no version names.
 import { counted } from "../../config/counted.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import { TableError, UnreadableFile } from "../../tables/table_error.ts";
-import { randomId } from "../../tables/table_keys.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import { TableError, UnreadableFile } from "../../table_format/table_error.ts";
+import { randomId } from "../../table_format/table_keys.ts";
 import type { FileRecord } from "./file_record.ts";
 import { finishCopy, noteDamage, withNewFiles } from "./local_copies.ts";
 import { publish } from "./offers.ts";

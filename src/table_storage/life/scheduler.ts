@@ -2,7 +2,7 @@
 //
 // It plans again after each scan of the manifests, whenever a pin or damage appears, and when the last
 // planned action of a kind has ended. Each plan replaces the actions that have not begun.
-import { TableError } from "../../tables/table_error.ts";
+import { TableError } from "../../table_format/table_error.ts";
 import { type ActionKind, RULES } from "./attempt.ts";
 import type { FileRecord } from "./file_record.ts";
 import { Inventory } from "./inventory.ts";

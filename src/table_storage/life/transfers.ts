@@ -1,8 +1,8 @@
 // Copies files between a cluster's node and JetStream.
 import { formatMemorySize } from "../../config/memory_size.ts";
-import { fileNameOf } from "../../tables/file_format.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { randomId } from "../../tables/table_keys.ts";
+import { fileNameOf } from "../../table_format/file_format.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { randomId } from "../../table_format/table_keys.ts";
 import type { FileRecord } from "./file_record.ts";
 import { finishCopy, scrub, setCopy, withNewFiles } from "./local_copies.ts";
 import type { Scheduler } from "./scheduler.ts";

@@ -2,8 +2,8 @@
 import { SEGMENT_BITS } from "../../commands/tables/version_memory.ts";
 import { boundLibc } from "../../runtime/libc.ts";
 import { MemoryAdvice } from "../../runtime/memory_advice.ts";
-import { type FileDescription, type FileIndex, isSealed } from "../../tables/file_format.ts";
-import { PageScheme } from "../../tables/page_format.ts";
+import { type FileDescription, type FileIndex, isSealed } from "../../table_format/file_format.ts";
+import { PageScheme } from "../../table_format/page_format.ts";
 import { runLockFree } from "../background_work.ts";
 import type { ReadInOrder } from "../life/ports.ts";
 import type { SharedPages } from "./shared_pages.ts";

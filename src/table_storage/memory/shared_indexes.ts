@@ -1,12 +1,12 @@
 // The long indexes of files, which the first worker reads into shared memory for all.
 import { SHARED_INDEX_BYTES_MIN } from "../../commands/tables/version_memory.ts";
-import { type FileIndex, indexBytesOf } from "../../tables/file_format.ts";
+import { type FileIndex, indexBytesOf } from "../../table_format/file_format.ts";
 import {
   type ByteSource,
   type Footer,
   readDescription,
   readIndex,
-} from "../../tables/file_reading.ts";
+} from "../../table_format/file_reading.ts";
 import { runLockFree } from "../background_work.ts";
 import type { TableHost } from "../table_host.ts";
 import { giveMemory, unitsOf } from "./table_memory.ts";

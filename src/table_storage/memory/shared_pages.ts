@@ -16,9 +16,9 @@ import {
   type FileDescription,
   type FileIndex,
   PACKED_UNIT_BITS,
-} from "../../tables/file_format.ts";
-import { TableError } from "../../tables/table_error.ts";
-import { SLACK_BYTES, WordBuffer } from "../../tables/word_buffer.ts";
+} from "../../table_format/file_format.ts";
+import { TableError } from "../../table_format/table_error.ts";
+import { SLACK_BYTES, WordBuffer } from "../../table_format/word_buffer.ts";
 
 /** The words of the state: the counted units of memory or FREED, and 1 once all pages are there. */
 const UNITS = 0;

@@ -9,7 +9,7 @@ import { boundLibc } from "../../runtime/libc.ts";
 import { awaitInRuntime } from "../../runtime/runtime_work.ts";
 import { sleep } from "../../runtime/sleep.ts";
 import type { Store } from "../../store/store.ts";
-import type { FileIndex } from "../../tables/file_format.ts";
+import type { FileIndex } from "../../table_format/file_format.ts";
 import { type PagesMemory, SharedPages } from "./shared_pages.ts";
 
 /** Garbage is collected once this much dropped memory waits for that, and its reads have ended. */

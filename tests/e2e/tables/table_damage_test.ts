@@ -1,7 +1,7 @@
 // suite: long
 // What damaged, lost and pinned files of tables mean for exports, loads, rewrites, elections and reshardings.
 import assert from "node:assert/strict";
-import { fileNameOf } from "../../../src/tables/file_format.ts";
+import { fileNameOf } from "../../../src/table_format/file_format.ts";
 import { ids, imports } from "../../support/data/parquet_files.ts";
 import { expectNight, exports, manifestOf } from "../../support/data/stored_tables.ts";
 import {

@@ -2,7 +2,7 @@
 // TABLE.ERASE hides rows of files at once, and says so if it cannot reach one.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { CLAIM_MS } from "../../../src/tables/manifest.ts";
+import { CLAIM_MS } from "../../../src/table_format/manifest.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { ids } from "../../support/data/parquet_files.ts";
 import { loadColumns, nightFile, table } from "../../support/data/versioned_tables.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { slotOf } from "../../../src/bytes/slots.ts";
-import { CLAIM_MS } from "../../../src/tables/manifest.ts";
+import { CLAIM_MS } from "../../../src/table_format/manifest.ts";
 import { connect, plain } from "../../support/clients/resp_client.ts";
 import { BY_ID, nightFile, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";

@@ -2,7 +2,7 @@
 // A cluster's copies of a table's files: on each node of its group, and once in JetStream.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { fileNameOf } from "../../../src/tables/file_format.ts";
+import { fileNameOf } from "../../../src/table_format/file_format.ts";
 import { manifestOf } from "../../support/data/stored_tables.ts";
 import { nightOf, statesOf, table, tableFilesIn } from "../../support/data/versioned_tables.ts";
 import { needs } from "../../support/needs.ts";

@@ -134,7 +134,7 @@ Deno.test("a backup has what is left of a damaged table, and a restore says so",
   Deno.removeSync(paths[2]);
   await using server = await start(data);
   assert.match(
-    await exports(0, server, file),
+    await exports(1, server, file),
     /'users' is damaged.* lacks the schema of version 3/,
   );
   assert.match(await imports(1, target, file, "--replace"), /lacks the schema of version 3/);

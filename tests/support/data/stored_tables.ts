@@ -1,6 +1,6 @@
 // Looks at how tables are stored: their manifests, their files and their copies.
 import assert from "node:assert/strict";
-import type { Manifest } from "../../../src/tables/manifest.ts";
+import type { Manifest } from "../../../src/table_format/manifest.ts";
 import { connect, plain } from "../clients/resp_client.ts";
 import { until } from "../polling.ts";
 import { ask } from "../servers/node_group.ts";

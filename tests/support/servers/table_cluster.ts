@@ -1,5 +1,5 @@
 // Clusters for the tests of tables, and where they keep the tables' files.
-import { fileNameOf, parseFileName } from "../../../src/tables/file_format.ts";
+import { fileNameOf, parseFileName } from "../../../src/table_format/file_format.ts";
 import { manifestOf } from "../data/stored_tables.ts";
 import { BY_ID, nightFile, tableFilesIn } from "../data/versioned_tables.ts";
 import { until } from "../polling.ts";

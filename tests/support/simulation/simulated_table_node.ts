@@ -12,14 +12,14 @@ import type {
   WatchedTable,
 } from "../../../src/table_storage/life/ports.ts";
 import { Scheduler } from "../../../src/table_storage/life/scheduler.ts";
-import { fileNameOf, parseFileName } from "../../../src/tables/file_format.ts";
-import { isLoading, totalBytesOf } from "../../../src/tables/manifest.ts";
+import { fileNameOf, parseFileName } from "../../../src/table_format/file_format.ts";
+import { isLoading, totalBytesOf } from "../../../src/table_format/manifest.ts";
 import {
   DamagedPage,
   NO_SUCH_FILE,
   TableError,
   unreadableFile,
-} from "../../../src/tables/table_error.ts";
+} from "../../../src/table_format/table_error.ts";
 import { namedFiles, type SimulatedTables, type Tables } from "./simulated_tables.ts";
 
 export const MB = 1_000_000;

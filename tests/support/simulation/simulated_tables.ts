@@ -1,7 +1,7 @@
 // A standalone server or a shard group with tables, in simulated time. Its methods stand for the commands
 // and tools that change tables, and call the nodes' schedulers as these do.
 import assert from "node:assert/strict";
-import { fileNameOf, parseFileName } from "../../../src/tables/file_format.ts";
+import { fileNameOf, parseFileName } from "../../../src/table_format/file_format.ts";
 import {
   CLAIM_MS,
   isLoading,
@@ -10,16 +10,16 @@ import {
   originOf,
   servedVersion,
   totalBytesOf,
-} from "../../../src/tables/manifest.ts";
-import { TableError } from "../../../src/tables/table_error.ts";
-import { randomId } from "../../../src/tables/table_keys.ts";
+} from "../../../src/table_format/manifest.ts";
+import { TableError } from "../../../src/table_format/table_error.ts";
+import { randomId } from "../../../src/table_format/table_keys.ts";
 import {
   droppable,
   switchedTo,
   trimmed,
   without,
   withStaged,
-} from "../../../src/tables/version_states.ts";
+} from "../../../src/table_format/version_states.ts";
 import { randomFrom } from "../store/store_access.ts";
 import { type DiskFile, TableNode } from "./simulated_table_node.ts";
 import { SimulatedTime } from "./simulated_time.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { keyMatcher } from "../../../src/cli/transfer/file_source.ts";
 import { TableInventory } from "../../../src/cli/transfer/table_inventory.ts";
-import { manifestBytes, NEW_MANIFEST } from "../../../src/tables/manifest.ts";
-import { STRINGS_FORMAT } from "../../../src/tables/stored_json.ts";
-import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
+import { manifestBytes, NEW_MANIFEST } from "../../../src/table_format/manifest.ts";
+import { STRINGS_FORMAT } from "../../../src/table_format/stored_json.ts";
+import { manifestKey, pagePrefix, schemaKey } from "../../../src/table_format/table_keys.ts";
 
 const ID = "0123456789abcdef";
 const VERSION = { number: 4, id: ID, loadedAtMs: 1, rowCount: 9, pageCount: 3, bytes: 99 };

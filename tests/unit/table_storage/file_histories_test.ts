@@ -1,8 +1,8 @@
 // Random histories of the tables' files, on one server and in a shard group. The simulation asserts that no
 // named file is deleted, and that no intact copy is replaced by a damaged one.
 import assert from "node:assert/strict";
-import { parseFileName } from "../../../src/tables/file_format.ts";
-import { servedVersion, totalBytesOf } from "../../../src/tables/manifest.ts";
+import { parseFileName } from "../../../src/table_format/file_format.ts";
+import { servedVersion, totalBytesOf } from "../../../src/table_format/manifest.ts";
 import { SEED } from "../../support/seed.ts";
 import { MB } from "../../support/simulation/simulated_table_node.ts";
 import { namedFiles, SimulatedTables } from "../../support/simulation/simulated_tables.ts";

@@ -1,7 +1,7 @@
 // What the scheduler does with the tables' files in chosen histories, in simulated time.
 import assert from "node:assert/strict";
-import { parseFileName } from "../../../src/tables/file_format.ts";
-import { CLAIM_MS } from "../../../src/tables/manifest.ts";
+import { parseFileName } from "../../../src/table_format/file_format.ts";
+import { CLAIM_MS } from "../../../src/table_format/manifest.ts";
 import { SEED } from "../../support/seed.ts";
 import { MB, type TableNode } from "../../support/simulation/simulated_table_node.ts";
 import { SimulatedTables } from "../../support/simulation/simulated_tables.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { runNow } from "../../../src/runtime/pacing.ts";
 import { ManifestKeys } from "../../../src/table_storage/manifest_keys.ts";
 import { manifestsAdded } from "../../../src/store/store.ts";
-import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
+import { manifestKey, pagePrefix, schemaKey } from "../../../src/table_format/table_keys.ts";
 import { EnginePath } from "../../support/engine/engine_path.ts";
 
 const ID = "0123456789abcdef";

@@ -2,7 +2,7 @@
 //
 // The value is an IPC message, as Arrow's Message.fbs and Schema.fbs define it. Arrow's libraries
 // decode all of a schema or none of it, so one type that they lack would fail the whole file.
-import { type Field, isTypeName, LEVELS_MAX } from "../../../tables/value_type.ts";
+import { type Field, isTypeName, LEVELS_MAX } from "../../../table_format/value_type.ts";
 import {
   type ColumnType,
   decimalType,

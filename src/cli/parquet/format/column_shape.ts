@@ -1,7 +1,7 @@
 // Finds the lists, maps and structs of a column in Parquet's schema, by the format's rules for old files too.
 import type { SchemaTree } from "hyparquet";
 import { getMaxDefinitionLevel, getMaxRepetitionLevel } from "hyparquet/src/schema.js";
-import { isNested, LEVELS_MAX, withParts } from "../../../tables/value_type.ts";
+import { isNested, LEVELS_MAX, withParts } from "../../../table_format/value_type.ts";
 import { type ColumnType, unsupported } from "../column.ts";
 import type { LegacyCalendar } from "./spark_calendar.ts";
 import { annotationOf, type LeafType, leafTypeOf } from "./value_types.ts";

@@ -1,8 +1,8 @@
 // Encodes one list or struct at a time. `tables/list_value.ts` has the format.
 import { copyExactly } from "../../../bytes/short_copy.ts";
-import { COUNT_BYTES, END_BYTES, HAS_NULLS } from "../../../tables/list_value.ts";
-import { VARIABLE } from "../../../tables/value_type.ts";
-import { WordBuffer } from "../../../tables/word_buffer.ts";
+import { COUNT_BYTES, END_BYTES, HAS_NULLS } from "../../../table_format/list_value.ts";
+import { VARIABLE } from "../../../table_format/value_type.ts";
+import { WordBuffer } from "../../../table_format/word_buffer.ts";
 import { type Cells, NULL_INDEX } from "../cells.ts";
 import type { Page } from "../column.ts";
 

@@ -2,7 +2,7 @@
 //
 // Each leaf has at least one entry per row. An entry's repetition level says which list it continues, and its
 // definition level how many of the values around it are no nulls. The leaves must agree in what they share.
-import { type ValueType, VARIABLE, widthOf } from "../../../tables/value_type.ts";
+import { type ValueType, VARIABLE, widthOf } from "../../../table_format/value_type.ts";
 import { Cells, VARYING } from "../cells.ts";
 import type { Page } from "../column.ts";
 import type { LevelPage } from "./chunk_pages.ts";

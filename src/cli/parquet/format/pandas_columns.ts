@@ -1,5 +1,5 @@
 // What pandas keeps in a Parquet file's metadata instead of its schema.
-import { DECIMAL128_DIGITS_MAX } from "../../../tables/schema.ts";
+import { DECIMAL128_DIGITS_MAX } from "../../../table_format/schema.ts";
 import {
   CATEGORY,
   type Column,

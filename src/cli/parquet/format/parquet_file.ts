@@ -2,7 +2,7 @@
 import type { FileMetaData } from "hyparquet";
 import { parquetMetadata, parquetSchema } from "hyparquet/src/metadata.js";
 import { latin1 } from "../../../bytes/latin1.ts";
-import type { ValueType } from "../../../tables/value_type.ts";
+import type { ValueType } from "../../../table_format/value_type.ts";
 import { type ReadableFile, readRange } from "../../transfer/file_range.ts";
 import { convertedCells } from "../cell_conversion.ts";
 import {

@@ -3,7 +3,7 @@
 // Spark converts such a day into the one with the same year, month and day in the Gregorian calendar, so
 // that 0001-01-01 stays 0001-01-01.
 import type { FileMetaData } from "hyparquet";
-import type { ValueType } from "../../../tables/value_type.ts";
+import type { ValueType } from "../../../table_format/value_type.ts";
 import type { Cells } from "../cells.ts";
 import { integerCells, integerOf } from "../integer_cells.ts";
 import { SPARK_SCHEMA_KEY, valueOf } from "./writer_schema.ts";

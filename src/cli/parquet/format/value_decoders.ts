@@ -1,6 +1,6 @@
 // Converts the values of Parquet's physical types that are not yet stored as their types' cells.
 import { isAscii, isUtf8 } from "node:buffer";
-import { padded } from "../../../tables/word_buffer.ts";
+import { padded } from "../../../table_format/word_buffer.ts";
 import { Cells, VARYING } from "../cells.ts";
 import { integerCells } from "../integer_cells.ts";
 

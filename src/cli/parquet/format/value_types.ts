@@ -1,7 +1,7 @@
 // The type of a leaf of Parquet's schema, from its annotation, its physical type and its writer's schema.
 import type { SchemaElement } from "hyparquet";
-import { DECIMAL128_DIGITS_MAX } from "../../../tables/schema.ts";
-import { hasUnit, isInteger, type TypeName, widthOf } from "../../../tables/value_type.ts";
+import { DECIMAL128_DIGITS_MAX } from "../../../table_format/schema.ts";
+import { hasUnit, isInteger, type TypeName, widthOf } from "../../../table_format/value_type.ts";
 import type { Cells } from "../cells.ts";
 import { type ColumnType, decimalType, INT128, timeType, UINT128, unsupported } from "../column.ts";
 import { gregorianCells, type LegacyCalendar } from "./spark_calendar.ts";

@@ -5,7 +5,7 @@
 import { latin1 } from "../../../bytes/latin1.ts";
 import { BARE_FRAME, JsonWriter } from "../../../protocol/json_writer.ts";
 import type { ReplyBuffer } from "../../../protocol/reply_buffer.ts";
-import { STATUS_COLUMN } from "../../../tables/schema.ts";
+import { STATUS_COLUMN } from "../../../table_format/schema.ts";
 
 /** The depths of the version, of a row, and of its names and values. */
 const VERSION_DEPTH = 1;

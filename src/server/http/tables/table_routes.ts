@@ -6,7 +6,7 @@ import { BARE_FRAME, RESULT_FRAME } from "../../../protocol/json_writer.ts";
 import type { ValueSource } from "../../../protocol/reply_buffer.ts";
 import { ErrorValue, SourceValue } from "../../../protocol/value_writer.ts";
 import { headerOf } from "../../../runtime/request_parts.ts";
-import { TABLE_NAME, TABLE_NAME_RULE } from "../../../tables/table_keys.ts";
+import { TABLE_NAME, TABLE_NAME_RULE } from "../../../table_format/table_keys.ts";
 import type { Argument, Command } from "../../command_runner.ts";
 import { sizeRefusal } from "../argument_size.ts";
 import { sourcePieces } from "../downloads.ts";

@@ -1,8 +1,8 @@
 // The schemas of the requests and responses of /v1/tables.
 import { z } from "@hono/zod-openapi";
-import { LOAD_PHASES, VERSION_STATES } from "../../../tables/manifest.ts";
-import { KEY_COLUMNS_MAX } from "../../../tables/schema.ts";
-import { TABLE_NAME } from "../../../tables/table_keys.ts";
+import { LOAD_PHASES, VERSION_STATES } from "../../../table_format/manifest.ts";
+import { KEY_COLUMNS_MAX } from "../../../table_format/schema.ts";
+import { TABLE_NAME } from "../../../table_format/table_keys.ts";
 import { CommandArgument, Reply, UnicodeText } from "../json/json_schemas.ts";
 
 export const ARROW_TYPE = "application/vnd.apache.arrow.stream";

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { Partition } from "../../../../src/cli/tables/partition.ts";
 import { Shuffle } from "../../../../src/cli/tables/shuffle.ts";
-import { ABSENT } from "../../../../src/tables/page_format.ts";
-import { RowLayout } from "../../../../src/tables/row_layout.ts";
+import { ABSENT } from "../../../../src/table_format/page_format.ts";
+import { RowLayout } from "../../../../src/table_format/row_layout.ts";
 
 const HASH = 7;
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
 import { RemoteFile } from "../../../../src/cli/tables/remote_file.ts";
 import { completed } from "../../../../src/cli/tables/table_client.ts";
-import { CHUNK_BYTES } from "../../../../src/tables/file_builder.ts";
+import { CHUNK_BYTES } from "../../../../src/table_format/file_builder.ts";
 import { SEED } from "../../../support/seed.ts";
 import { randomFrom } from "../../../support/store/store_access.ts";
 

@@ -6,7 +6,7 @@ import { convertedCells, UnfitValue } from "../../../../src/cli/parquet/cell_con
 import { decimalType } from "../../../../src/cli/parquet/column.ts";
 import { int96Cells } from "../../../../src/cli/parquet/format/value_decoders.ts";
 import { integerCells, integerOf } from "../../../../src/cli/parquet/integer_cells.ts";
-import { isUnsigned, type ValueType, widthOf } from "../../../../src/tables/value_type.ts";
+import { isUnsigned, type ValueType, widthOf } from "../../../../src/table_format/value_type.ts";
 import { ValueSet } from "../../../../src/cli/rows/value_set.ts";
 import fc from "../../../support/seeded_fast_check.ts";
 

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { rowReadingOf } from "../../../src/commands/tables/row_reading.ts";
 import { TableStore } from "../../../src/commands/tables/table_store.ts";
-import { manifestBytes, NEW_MANIFEST } from "../../../src/tables/manifest.ts";
-import type { Schema } from "../../../src/tables/schema.ts";
-import { manifestKey } from "../../../src/tables/table_keys.ts";
+import { manifestBytes, NEW_MANIFEST } from "../../../src/table_format/manifest.ts";
+import type { Schema } from "../../../src/table_format/schema.ts";
+import { manifestKey } from "../../../src/table_format/table_keys.ts";
 import { openStore } from "../../support/store/store_access.ts";
 
 Deno.test("manifestOf() parses each of 5,000 manifests once, whatever other names are asked for", () => {

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { runNow, type WaitingWork } from "../../../src/runtime/pacing.ts";
-import { fileBytesOf } from "../../../src/tables/file_format.ts";
-import { PageScan, readDescription, readIndex } from "../../../src/tables/file_reading.ts";
-import { parseManifest } from "../../../src/tables/manifest.ts";
-import { StringVersion } from "../../../src/tables/string_version.ts";
-import { manifestKey, pagePrefix, schemaKey } from "../../../src/tables/table_keys.ts";
+import { fileBytesOf } from "../../../src/table_format/file_format.ts";
+import { PageScan, readDescription, readIndex } from "../../../src/table_format/file_reading.ts";
+import { parseManifest } from "../../../src/table_format/manifest.ts";
+import { StringVersion } from "../../../src/table_format/string_version.ts";
+import { manifestKey, pagePrefix, schemaKey } from "../../../src/table_format/table_keys.ts";
 import { copyFixture } from "../../support/data/fixture_files.ts";
 import { stringsIn } from "../../support/data/rdb_strings.ts";
 import fc from "../../support/seeded_fast_check.ts";

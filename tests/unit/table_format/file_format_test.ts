@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { joinBytes } from "../../../src/bytes/piecewise_bytes.ts";
 import { runNow } from "../../../src/runtime/pacing.ts";
-import { FileBuilder } from "../../../src/tables/file_builder.ts";
-import { fileBytesOf, type FileContents } from "../../../src/tables/file_format.ts";
+import { FileBuilder } from "../../../src/table_format/file_builder.ts";
+import { fileBytesOf, type FileContents } from "../../../src/table_format/file_format.ts";
 import {
   type ByteSource,
   PageScan,
   readDescription,
   readIndex,
-} from "../../../src/tables/file_reading.ts";
-import { PageScheme } from "../../../src/tables/page_format.ts";
-import { TableError } from "../../../src/tables/table_error.ts";
+} from "../../../src/table_format/file_reading.ts";
+import { PageScheme } from "../../../src/table_format/page_format.ts";
+import { TableError } from "../../../src/table_format/table_error.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const CONTENTS: FileContents = {

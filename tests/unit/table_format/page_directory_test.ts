@@ -11,9 +11,9 @@ import {
   PageDirectory,
   sliceOf,
   type StoredDirectory,
-} from "../../../src/tables/page_directory.ts";
-import { hashOf, headerWordsOf } from "../../../src/tables/page_format.ts";
-import { RowLayout } from "../../../src/tables/row_layout.ts";
+} from "../../../src/table_format/page_directory.ts";
+import { hashOf, headerWordsOf } from "../../../src/table_format/page_format.ts";
+import { RowLayout } from "../../../src/table_format/row_layout.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const PAGE_BYTES_MAX = 4096 - 4;

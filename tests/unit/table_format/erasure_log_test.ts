@@ -1,11 +1,11 @@
 // The erasure log, and the set that follows it.
 import assert from "node:assert/strict";
 import { FlatBytes, joinBytes } from "../../../src/bytes/piecewise_bytes.ts";
-import { ErasedKeys, NOT_ERASED } from "../../../src/tables/erased_keys.ts";
-import { blockBytes, newLogStamp, trimmedLog } from "../../../src/tables/erasure_log.ts";
-import type { Version } from "../../../src/tables/manifest.ts";
-import type { Schema } from "../../../src/tables/schema.ts";
-import { TableError } from "../../../src/tables/table_error.ts";
+import { ErasedKeys, NOT_ERASED } from "../../../src/table_format/erased_keys.ts";
+import { blockBytes, newLogStamp, trimmedLog } from "../../../src/table_format/erasure_log.ts";
+import type { Version } from "../../../src/table_format/manifest.ts";
+import type { Schema } from "../../../src/table_format/schema.ts";
+import { TableError } from "../../../src/table_format/table_error.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 const VERSION: Version = {

@@ -1,9 +1,9 @@
 // The key of a row's hash, and whether another ID could have it too.
 import assert from "node:assert/strict";
-import { AMBIGUOUS, LiveKey } from "../../../src/tables/live_key.ts";
-import type { KeyKind } from "../../../src/tables/row_layout.ts";
-import type { ValueType } from "../../../src/tables/value_type.ts";
-import { WordBuffer } from "../../../src/tables/word_buffer.ts";
+import { AMBIGUOUS, LiveKey } from "../../../src/table_format/live_key.ts";
+import type { KeyKind } from "../../../src/table_format/row_layout.ts";
+import type { ValueType } from "../../../src/table_format/value_type.ts";
+import { WordBuffer } from "../../../src/table_format/word_buffer.ts";
 import fc from "../../support/seeded_fast_check.ts";
 
 type Value = string | bigint;
