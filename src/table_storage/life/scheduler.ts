@@ -171,7 +171,9 @@ export class Scheduler {
   #noteOutcome(kind: ActionKind, file: FileRecord, problem: string | null, nowMs: number): void {
     const attempt = file.at(kind);
     const periodMs = RULES[kind].periodMs?.(file.bytes);
-    const isNews = problem !== null && attempt.problem === null && file.uses.length > 0;
+    // Nobody else hears that a replica cannot get an offered file.
+    const matters = file.uses.length > 0 || kind === "download" && file.offer !== undefined;
+    const isNews = matters && problem !== null && attempt.problem === null;
     const text = isNews ? FAILURE_TEXTS[kind]?.(file) : undefined;
     if (text !== undefined) this.ports.log("warning", `${text}: ${problem}`);
     attempt.isRunning = false;

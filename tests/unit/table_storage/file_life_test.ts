@@ -176,6 +176,23 @@ Deno.test("a drop leaves nothing behind of a load or a rewrite that has offered 
   }
 });
 
+Deno.test("a replica logs once that it cannot get an offered file, and gets it later", async () => {
+  const world = await loaded(2);
+  const [, replica] = world.nodes;
+  const loading = world.load("users", 10 * MB);
+  while (world.primary.files.size === 0) await world.run(1);
+  replica.diskBytes = MB;
+  await world.complete(loading);
+  await world.run(MINUTE_MS);
+  assert.equal(
+    replica.log.filter((line) => /cannot download .* does not fit/.test(line)).length,
+    1,
+  );
+  replica.diskBytes = 10 * MB;
+  await world.run(2000);
+  world.assertFiles();
+});
+
 Deno.test("a rewrite in a cluster first fetches an intact copy from JetStream", async () => {
   const world = await loaded(2, 10);
   world.primary.files.get(world.servedFileOf("users"))!.badCount = 1;
