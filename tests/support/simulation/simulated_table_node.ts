@@ -43,6 +43,7 @@ export class TableNode {
   readonly resident: Map<string, number> = new Map();
   readonly freed: Set<string> = new Set();
   readInCount: number = 0;
+  uploadCount: number = 0;
   readonly scrubbed: Set<string> = new Set();
   /** The files that each running backup needs. */
   readonly backups: Set<ReadonlySet<string>> = new Set();
@@ -235,6 +236,7 @@ export class TableNode {
       },
       rewrite: async ({ table, version, copyName, acceptsDamage, create, isCancelled }) => {
         const fileName = fileNameOf(table.name, version.id);
+        assert.ok(this.isPrimary || world.isNewPrimary, "a replica rewrites a file");
         const { bytes, badCount } = this.#open(fileName);
         if (badCount > 0 && acceptsDamage) world.assertNoIntactCopy(fileName);
         await create([{ fileName: copyName, bytes }]);
@@ -324,6 +326,7 @@ export class TableNode {
         if (stream.get(id)?.isFinished) return;
         const copy = { ...this.#open(fileName), isFinished: false };
         stream.set(id, copy);
+        this.uploadCount++;
         await sleep(copy.bytes / NETWORK_BYTES_PER_MS);
         this.#open(fileName);
         if (!stream.get(id)?.isFinished) stream.set(id, { ...copy, isFinished: true });
@@ -343,7 +346,9 @@ export class TableNode {
           !isNamed || !copy?.isFinished || copy.badCount > 0,
           `JetStream loses the named file ${id}`,
         );
-        stream.delete(id);
+        if (copy !== undefined) copy.isFinished = false;
+        await sleep((copy?.bytes ?? 0) / NETWORK_BYTES_PER_MS);
+        if (stream.get(id) === copy) stream.delete(id);
       },
     };
   }

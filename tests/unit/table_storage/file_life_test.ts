@@ -193,6 +193,50 @@ Deno.test("a replica logs once that it cannot get an offered file, and gets it l
   world.assertFiles();
 });
 
+Deno.test("a load fails and leaves nothing if JetStream fills before its upload", async () => {
+  const world = await loaded(2, 10);
+  const loading = world.load("users", 10 * MB);
+  while (world.primary.files.size === 1) await world.run(1);
+  world.streamBytes = 15 * MB;
+  await assert.rejects(world.complete(loading), /cannot be stored in JetStream/);
+  await world.run(2000);
+  assert.deepEqual(versionsOf(world), [1]);
+  world.assertFiles();
+});
+
+Deno.test("a load waits for a long purge whose space it needs, and drops nothing more", async () => {
+  const world = await loaded(2, 500, 1, 1);
+  world.streamBytes = 510 * MB;
+  await world.complete(world.load("users", 400 * MB));
+  assert.deepEqual(versionsOf(world), [2, 3, 4]);
+});
+
+Deno.test("a replica leaves a long upload to the node that has begun it", async () => {
+  const world = await loaded(2);
+  world.spawn(world.load("users", 2000 * MB));
+  await world.run(CLAIM_MS);
+  world.stream.clear();
+  await world.run(2 * MINUTE_MS);
+  assert.deepEqual(world.nodes.map(({ uploadCount }) => uploadCount), [2, 0]);
+  world.assertFiles();
+});
+
+Deno.test("a version that is read in ahead stops when a cache takes the memory", async () => {
+  const world = await loaded(1, 40);
+  const { primary } = world;
+  const loading = world.load("users", 40 * MB);
+  while (primary.readInCount === 1) await world.run(1);
+  primary.cacheBytes = 60 * MB;
+  await world.complete(loading);
+  await world.run(1000);
+  assert.equal(primary.cacheBytes, 60 * MB);
+  assert.deepEqual(primary.log, [
+    "table 'users': version 1 is resident",
+    "table 'users': version 1 is no longer resident, because its file is no longer served",
+    "table 'users': version 2 is resident",
+  ]);
+});
+
 Deno.test("a rewrite in a cluster first fetches an intact copy from JetStream", async () => {
   const world = await loaded(2, 10);
   world.primary.files.get(world.servedFileOf("users"))!.badCount = 1;
