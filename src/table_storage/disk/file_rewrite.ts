@@ -13,7 +13,7 @@ import type { TableHost } from "../table_host.ts";
 
 /** See `Disk`. Each page keeps its length, so that the copy's is known before any is read. */
 export function* writeCopy(
-  { engine, folder }: TableHost,
+  { engine, folder, memory }: TableHost,
   order: RewriteOrder,
 ): WaitingWork<RewrittenFile> {
   const { store, clock, services: { settings } } = engine;
@@ -30,14 +30,21 @@ export function* writeCopy(
   const builder = new FileBuilder({ ...description, firstSlices }, description.unitBits);
   const write = (chunk: FileChunk): WaitingWork =>
     resultOf(folder.write(copyName, chunk.offset, chunk.bytes));
+  let badPageCount = 0;
   while (!pages.isDone) {
     const { number } = pages;
-    const page = yield* pages.next();
+    let page = yield* pages.next();
     if (page === null && !order.acceptsDamage) throw new DamagedPage(source.fileName, number);
+    // The disk may have damaged it after it was read in.
+    const resident = page === null && memory.pagesOf(source.fileName)?.sourceFor(source);
+    if (resident) {
+      page = yield* new SurvivingPages(resident, description, index, erased, number).next();
+    }
+    if (page === null) badPageCount++;
     // A damaged page stays damaged, but loses its bytes, which may be an erased row's.
     builder.add(page, starts[number + 1] - starts[number]);
     if (builder.isFull) yield* write(builder.take());
   }
   for (const chunk of builder.finish(pages.contents)) yield* write(chunk);
-  return { bytes, erasedCount: erased.count };
+  return { bytes, erasedCount: erased.count, badPageCount };
 }

@@ -13,7 +13,14 @@ export async function createCopies(
   orders: readonly FileOrder[],
   pin: Pin,
 ): Promise<FileRecord[]> {
-  await life.ports.disk.create(orders);
+  const { disk } = life.ports;
+  const isDeleting = !life.isIdle("delete");
+  await disk.create(orders).catch(async (error) => {
+    if (!isDeleting) throw error;
+    // The file that the last rewrite has replaced may still have had the space.
+    await life.until(() => life.isIdle("delete"));
+    await disk.create(orders);
+  });
   const files = orders.map((order) => life.inventory.add(order, "partial"));
   for (const file of files) file.pin(pin);
   life.plan();

@@ -59,6 +59,7 @@ export interface RewrittenFile {
   readonly bytes: number;
   /** The rows that it has lost. */
   readonly erasedCount: number;
+  readonly badPageCount: number;
 }
 
 export interface Manifests {

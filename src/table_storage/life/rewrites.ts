@@ -35,6 +35,9 @@ export function rewrite(life: Scheduler, file: FileRecord, acceptsDamage: boolea
     await manifests.replace(use, id, copy);
     const rows = counted(copy.erasedCount, "erased row");
     log("info", file.tableLine(`rewrote version ${use.version.number} without ${rows}`));
+    if (copy.badPageCount === 0) return;
+    log("warning", file.logLine(`keeps ${counted(copy.badPageCount, "bad page")}`));
+    await noteDamage(life, life.inventory.get(copyName), copy.badPageCount);
   }).finally(() => life.update());
 }
 

@@ -11,12 +11,14 @@ import {
   type SharedBytes,
 } from "../../bytes/shared_copy.ts";
 import { type ResidentPages, SEGMENT_BITS } from "../../commands/tables/version_memory.ts";
+import type { WaitingWork } from "../../runtime/pacing.ts";
 import type { Store } from "../../store/store.ts";
 import {
   type FileDescription,
   type FileIndex,
   PACKED_UNIT_BITS,
 } from "../../table_format/file_format.ts";
+import type { ByteSource } from "../../table_format/file_reading.ts";
 import { TableError } from "../../table_format/table_error.ts";
 import { SLACK_BYTES, WordBuffer } from "../../table_format/word_buffer.ts";
 
@@ -87,6 +89,18 @@ export class SharedPages implements ResidentPages {
     if (Atomics.compareExchange(this.#state, UNITS, before, before + units) === before) return true;
     this.#account.addResident(-units);
     return false;
+  }
+
+  /** Stands for a file's pages. Only the first page of each read is sure to be whole, unless it was freed. */
+  sourceFor({ fileName, bytes }: ByteSource): ByteSource {
+    const { segments } = this;
+    function* read(into: Uint8Array, offset: number): WaitingWork {
+      const start = offset % 2 ** SEGMENT_BITS;
+      const { u8 } = segments[Math.floor(offset / 2 ** SEGMENT_BITS)];
+      into.set(u8.subarray(start, start + into.length));
+      yield null;
+    }
+    return { fileName, bytes, read };
   }
 
   markFilled(): void {

@@ -86,6 +86,19 @@ Deno.test("a load that a backup is in the way of drops nothing, and status names
   assert.deepEqual(await ask(server, "TABLE.LIST", "FILES"), []);
 });
 
+Deno.test("a rewrite takes a damaged page from memory if it can, and otherwise reports it", async () => {
+  using folder = new DataDirectory();
+  using data = new DataDirectory();
+  await using server = await startServer({ flags: data.flags("never") });
+  for (const night of [1, 2]) await table(0, server, ...loadOf(folder, night, ROWS));
+  assert.equal(await ask(server, "TABLE.ERASE", "users", "IDS", `${ROWS - 1}`), 1);
+  for (const index of [0, 1]) flipByte(await pathOf(server, data, index), 100_000);
+  assert.equal(await ask(server, "COMPACT"), "+OK");
+  await expectNight(server, ["users", 2], 2, ROWS - 1, ROWS);
+  await server.untilLogged(/version 1 keeps 1 bad page/);
+  assert.match(`${await ask(server, "TABLE.INFO", "users")}`, /bad_pages,1.*bad_pages,0/);
+});
+
 Deno.test("an erasure does not copy the primary's damaged page to the replica", NATS, async () => {
   using folder = new DataDirectory();
   await using cluster = await NodeGroup.start();

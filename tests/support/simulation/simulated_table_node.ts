@@ -244,7 +244,7 @@ export class TableNode {
         if (isCancelled()) return;
         if (badCount > 0 && !acceptsDamage) throw new DamagedPage(fileName, 0);
         this.#open(copyName).badCount = badCount;
-        return { bytes, erasedCount: version.erasedCount! };
+        return { bytes, erasedCount: version.erasedCount!, badPageCount: badCount };
       },
     };
   }

@@ -302,6 +302,14 @@ Deno.test("rewrites rest for their work, and not for their waiting", async () =>
   assert.equal(pendingCount(world), 0);
 });
 
+Deno.test("the space of one more version suffices for the rewrites of all", async () => {
+  const world = await loaded(1, 10, 10, 10);
+  world.primary.diskBytes = 40 * MB;
+  await world.complete(world.erase("users"));
+  await world.complete(world.primary.calls.rewrite());
+  assert.equal(pendingCount(world), 0);
+});
+
 Deno.test("a rewrite without space is reported once, and repeated when there is some", async () => {
   const world = await loaded(1, 10);
   const { primary } = world;
