@@ -84,7 +84,10 @@ export class Inventory {
     const { clock, manifests } = this.#ports;
     const startMs = clock.nowMs();
     const pins = new Set(this.#backups.values());
-    for (const file of this.#records.values()) for (const pin of file.pins) pins.add(pin);
+    // While scans fail, as during an import at startup, pins pile up. They end with the second good scan.
+    for (const file of this.hasScanned ? this.#records.values() : []) {
+      for (const pin of file.pins) pins.add(pin);
+    }
     const expired = new Set(pins.values().filter(({ untilMs }) => untilMs <= startMs));
     const found = await manifests.read();
     this.hasScanned = found !== null;

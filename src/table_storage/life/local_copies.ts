@@ -23,7 +23,7 @@ export async function createCopies(
   });
   const files = orders.map((order) => life.inventory.add(order, "partial"));
   for (const file of files) file.pin(pin);
-  life.plan();
+  if (files.some((file) => life.isPlanned(file, "delete", "purge"))) life.plan();
   return files;
 }
 

@@ -57,7 +57,10 @@ export class Scheduler {
   update(): Promise<void> {
     this.#nextUpdate ??= this.#lastUpdate.then(async () => {
       this.#nextUpdate = null;
+      const { hasScanned } = this.inventory;
       const changes = await this.inventory.follow();
+      // An import at startup updates several times for each table, and learns nothing.
+      if (!hasScanned && !this.inventory.hasScanned) return;
       this.#measures = null;
       this.#plan();
       this.changeCount += changes.added.length + changes.removed.length;
