@@ -27,6 +27,8 @@ export async function publish(
   areNew: boolean,
 ): Promise<void> {
   const { group, clock } = life.ports;
+  // During an import at startup nobody reads yet, and the files are read in afterwards.
+  if (group === null && !life.inventory.hasScanned) return;
   if (group === null) return await prepare(life, files.filter((it) => it.willBeServed), 0);
   if (areNew) await prepare(life, files, group.number);
   const silences = new Map<string, number>();
